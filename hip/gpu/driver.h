@@ -24,6 +24,7 @@
     X(memory, cuDeviceTotalMem_v2, hipDeviceTotalMem, (size_t * bytes, int device))                                   \
     X(memory_left, cuMemGetInfo_v2, hipMemGetInfo, (size_t * left, size_t * total))                                   \
     X(pci, cuDeviceGetPCIBusId, hipDeviceGetPCIBusId, (char *text, int size, int device))                             \
+    X(can_link, cuDeviceCanAccessPeer, hipDeviceCanAccessPeer, (int *answer, int device, int other))                  \
     X(alloc, cuMemAlloc_v2, hipMalloc, (void **address, size_t size))                                                 \
     X(free, cuMemFree_v2, hipFree, (void *address))                                                                   \
     X(host_alloc, cuMemHostAlloc, hipHostMalloc, (void **address, size_t size, unsigned flags))                       \
@@ -38,6 +39,7 @@
     X(stream_close, cuStreamDestroy_v2, hipStreamDestroy, (void *stream))                                             \
     X(stream_wait, cuStreamSynchronize, hipStreamSynchronize, (void *stream))                                         \
     X(stream_query, cuStreamQuery, hipStreamQuery, (void *stream))                                                    \
+    X(stream_follow, cuStreamWaitEvent, hipStreamWaitEvent, (void *stream, void *event, unsigned flags))              \
     X(event_open, cuEventCreate, hipEventCreateWithFlags, (void **event, unsigned flags))                             \
     X(event_close, cuEventDestroy_v2, hipEventDestroy, (void *event))                                                 \
     X(event_record, cuEventRecord, hipEventRecord, (void *event, void *stream))                                       \
@@ -61,9 +63,11 @@
     X(context_set, cuCtxSetCurrent, (void *context))                                   \
     X(alloc_managed, cuMemAllocManaged, (void **address, size_t size, unsigned flags)) \
     X(function_set, cuFuncSetAttribute, (void *function, int attribute, int value))    \
+    X(context_link, cuCtxEnablePeerAccess, (void *other, unsigned flags))              \
     X(error_text, cuGetErrorName, (int error, const char **text))
-#define DRIVER_CALLS_AMD(X)                   \
-    X(device_set, hipSetDevice, (int device)) \
+#define DRIVER_CALLS_AMD(X)                                                \
+    X(device_set, hipSetDevice, (int device))                              \
+    X(device_link, hipDeviceEnablePeerAccess, (int other, unsigned flags)) \
     X(device_flags, hipSetDeviceFlags, (unsigned flags))
 
 // Graphs, which a driver may lack: NVIDIA's has these since CUDA 11.4, AMD's since ROCm 5.

@@ -14,6 +14,7 @@
 enum {
     ATTRIBUTE_UNITS_NVIDIA = 16,  // CU_DEVICE_ATTRIBUTE_MULTIPROCESSOR_COUNT
     ATTRIBUTE_UNITS_AMD = 63,     // hipDeviceAttributeMultiprocessorCount
+    ATTRIBUTE_WATCHDOG = 17,      // CU_DEVICE_ATTRIBUTE_KERNEL_EXEC_TIMEOUT
     ATTRIBUTE_SHARES = 18,        // CU_DEVICE_ATTRIBUTE_INTEGRATED
     ATTRIBUTE_MODE = 20,          // CU_DEVICE_ATTRIBUTE_COMPUTE_MODE
     ATTRIBUTE_MAJOR = 75,         // CU_DEVICE_ATTRIBUTE_COMPUTE_CAPABILITY_MAJOR
@@ -127,6 +128,7 @@ static void ask_properties(struct gpu_device *d, uint32_t index)
     if (d->driver_version) snprintf(f->driver, sizeof f->driver, "%d", d->driver_version);
     d->processor = ask_processor(driver, d->number);
     f->capability = (uint32_t)d->processor.capability;
+    d->has_watchdog = gpu_system_is_wsl() || (!d->amd && ask_attribute(driver, d->number, ATTRIBUTE_WATCHDOG));
     d->has_graphs = driver->has_graphs;
 }
 

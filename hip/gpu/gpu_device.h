@@ -46,6 +46,7 @@ struct gpu_device {
     // ---- properties, which stay after it is closed ----
     bool amd;
     bool has_graphs;     // its driver has the calls
+    bool has_watchdog;   // the system ends long launches, since it draws with this GPU
     int driver_version;  // 0: unknown
     struct gpu_processor processor;
     struct hip_facts facts;  // gpu_images.h adds those of the image

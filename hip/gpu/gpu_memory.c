@@ -15,6 +15,9 @@ enum {
     PORTABLE = 1,               // CU_MEMHOSTREGISTER_PORTABLE, hipHostRegisterPortable
     ANY_STREAM = 1,             // CU_MEM_ATTACH_GLOBAL
     ATTRIBUTE_CONCURRENT = 89,  // CU_DEVICE_ATTRIBUTE_CONCURRENT_MANAGED_ACCESS
+    LINKED_ALREADY = 704,       // CUDA_ERROR_PEER_ACCESS_ALREADY_ENABLED, hipErrorPeerAccessAlreadyEnabled
+    TRIAL_SIZE = 4096,
+    TRIAL_BYTE = 0xc3,
     GRANULE_LEAST = 4096,
     GRANULES_MOST = 8192,  // of a GPU; each costs four calls of the driver
 };
@@ -66,6 +69,36 @@ bool gpu_pin(struct gpu_device *d, void *pages, size_t size)
 void gpu_unpin(struct gpu_device *d, void *pages)
 {
     DEVICE_CALL(d, host_unpin, pages);
+}
+
+// Behind an IOMMU, such copies may lose their bytes without an error (CUDA's programming guide, "IOMMU on Linux").
+static bool passes_trial_copy(struct gpu_stream *s, struct gpu_stream *other)
+{
+    uint8_t arrived[TRIAL_SIZE] = {0};
+    void *from = gpu_device_select(other->device) ? gpu_memory_allocate(other->device, TRIAL_SIZE) : NULL;
+    if (from) gpu_stream_fill(other, from, TRIAL_BYTE, TRIAL_SIZE);
+    const bool has_source = from && gpu_stream_wait(other);
+    void *to = gpu_device_select(s->device) && has_source ? gpu_memory_allocate(s->device, TRIAL_SIZE) : NULL;
+    if (to) {
+        gpu_stream_fill(s, to, 0, TRIAL_SIZE);
+        gpu_stream_copy(s, to, from, TRIAL_SIZE);
+        gpu_stream_download(s, arrived, to, TRIAL_SIZE);
+    }
+    const bool has_arrived = to && gpu_stream_wait(s);
+    if (gpu_device_select(other->device)) gpu_memory_free(other->device, from);
+    if (gpu_device_select(s->device)) gpu_memory_free(s->device, to);
+    return has_arrived && arrived[0] == TRIAL_BYTE && memcmp(arrived, arrived + 1, TRIAL_SIZE - 1) == 0;
+}
+
+bool gpu_link(struct gpu_stream *s, struct gpu_stream *other)
+{
+    const struct gpu_device *d = s->device, *from = other->device;
+    int can_link = 0;
+    if (d->error || from->error || d->amd != from->amd) return false;
+    if (DRIVER_CALL(d->driver, can_link, &can_link, d->number, from->number) || !can_link) return false;
+    const int error = d->amd ? DRIVER_CALL(d->driver, device_link, from->number, 0)
+                             : DRIVER_CALL(d->driver, context_link, from->context, 0);
+    return (!error || error == LINKED_ALREADY) && passes_trial_copy(s, other);
 }
 
 // ---- unified ----

@@ -32,6 +32,10 @@ void gpu_pinned_free(struct gpu_device *d, void *at);          // takes NULL
 bool gpu_pin(struct gpu_device *d, void *pages, size_t size);
 void gpu_unpin(struct gpu_device *d, void *pages);  // before they are unmapped, and after a wait for their copies
 
+// Lets the stream's device, which is selected, copy straight from the other's. False: the driver refuses, or a trial
+// copy is wrong. It waits for both streams.
+bool gpu_link(struct gpu_stream *s, struct gpu_stream *other);
+
 // ---- unified ----
 
 // It waits for the stream. NULL: the GPU has no such memory, or not so much. gpu_memory_free takes the result.

@@ -7,10 +7,11 @@
 #include "hip/gpu/driver.h"
 
 enum {
-    STREAM_APART = 1,  // apart from the default stream: CU_STREAM_NON_BLOCKING, hipStreamNonBlocking
-    EVENT_SLEEPS = 1,  // a waiting thread sleeps: CU_EVENT_BLOCKING_SYNC, hipEventBlockingSync
-    NOT_READY = 600,   // CUDA_ERROR_NOT_READY, hipErrorNotReady
-    THIS_THREAD = 1,   // CU_STREAM_CAPTURE_MODE_THREAD_LOCAL, hipStreamCaptureModeThreadLocal: others may allocate
+    STREAM_APART = 1,   // apart from the default stream: CU_STREAM_NON_BLOCKING, hipStreamNonBlocking
+    EVENT_SLEEPS = 1,   // a waiting thread sleeps: CU_EVENT_BLOCKING_SYNC, hipEventBlockingSync
+    EVENT_UNTIMED = 2,  // CU_EVENT_DISABLE_TIMING, hipEventDisableTiming
+    NOT_READY = 600,    // CUDA_ERROR_NOT_READY, hipErrorNotReady
+    THIS_THREAD = 1,    // CU_STREAM_CAPTURE_MODE_THREAD_LOCAL, hipStreamCaptureModeThreadLocal: others may allocate
 };
 
 // Bytes of the staging buffer.
@@ -63,20 +64,21 @@ static uint64_t now_us(void)
     return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
-// Waking a thread takes several times as long as a short launch.
-static void poll_stream(struct gpu_stream *s)
+// Waking a thread takes several times as long as a short launch. True: all work is done, as after a wait.
+static bool poll_stream(struct gpu_stream *s)
 {
     const uint64_t until_us = now_us() + s->poll_us;
     int answer = NOT_READY;
     while (answer == NOT_READY && now_us() < until_us) answer = DRIVER_CALL(s->device->driver, stream_query, s->handle);
     if (answer && answer != NOT_READY) gpu_device_fail(s->device, answer);
+    return !answer;
 }
 
 bool gpu_stream_wait(struct gpu_stream *s)
 {
     struct gpu_device *d = device_of(s);
-    if (s->poll_us && !d->error) poll_stream(s);
-    if (DEVICE_CALL(d, stream_wait, s->handle)) return false;
+    const bool is_done = s->poll_us && !d->error && poll_stream(s);
+    if (!is_done && DEVICE_CALL(d, stream_wait, s->handle)) return false;
     s->stage.used = 0;
     return true;
 }
@@ -133,24 +135,28 @@ void gpu_stream_upload(struct gpu_stream *s, void *to, const void *from, size_t 
 void gpu_stream_upload_pinned(struct gpu_stream *s, void *to, const void *from, size_t size)
 {
     struct gpu_device *d = device_of(s);
+    s->queued++;
     DEVICE_CALL(d, upload, to, from, size, s->handle);
 }
 
 void gpu_stream_download(struct gpu_stream *s, void *to, const void *from, size_t size)
 {
     struct gpu_device *d = device_of(s);
+    s->queued++;
     DEVICE_CALL(d, download, to, from, size, s->handle);
 }
 
 void gpu_stream_copy(struct gpu_stream *s, void *to, const void *from, size_t size)
 {
     struct gpu_device *d = device_of(s);
+    s->queued++;
     DEVICE_CALL(d, copy, to, from, size, s->handle);
 }
 
 void gpu_stream_fill(struct gpu_stream *s, void *to, uint8_t byte, size_t size)
 {
     struct gpu_device *d = device_of(s);
+    s->queued++;
     DEVICE_CALL(d, set, to, byte, size, s->handle);
 }
 
@@ -158,9 +164,9 @@ void gpu_stream_fill(struct gpu_stream *s, void *to, uint8_t byte, size_t size)
 
 struct gpu_event *gpu_event_open(struct gpu_device *d, enum gpu_event_use use)
 {
+    static const unsigned flags[] = {[GPU_EVENT_AWAITED] = EVENT_SLEEPS, [GPU_EVENT_FOLLOWED] = EVENT_UNTIMED};
     void *event = NULL;
-    const unsigned flags = use == GPU_EVENT_AWAITED ? EVENT_SLEEPS : 0;
-    return DEVICE_CALL(d, event_open, &event, flags) ? NULL : event;
+    return DEVICE_CALL(d, event_open, &event, flags[use]) ? NULL : event;
 }
 
 void gpu_event_close(struct gpu_device *d, struct gpu_event *e)
@@ -177,6 +183,12 @@ void gpu_event_record(struct gpu_stream *s, struct gpu_event *e)
 void gpu_event_wait(struct gpu_device *d, struct gpu_event *e)
 {
     DEVICE_CALL(d, event_wait, e);
+}
+
+void gpu_stream_follow(struct gpu_stream *s, struct gpu_event *e)
+{
+    struct gpu_device *d = device_of(s);
+    DEVICE_CALL(d, stream_follow, s->handle, e, 0);
 }
 
 float gpu_event_elapsed_ms(struct gpu_device *d, struct gpu_event *from, struct gpu_event *to)

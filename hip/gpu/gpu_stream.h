@@ -18,6 +18,7 @@ struct gpu_stream {
     struct gpu_device *device;  // NULL: it is closed
     void *handle;               // the driver's
     bool is_capturing;
+    uint64_t queued;   // copies and fills so far
     uint32_t poll_us;  // for which a wait keeps its core before it sleeps; the owner may set it
     struct gpu_stage {
         char *at;
@@ -48,19 +49,26 @@ void gpu_stream_upload(struct gpu_stream *s, void *to, const void *from, size_t 
 void gpu_stream_upload_pinned(struct gpu_stream *s, void *to, const void *from, size_t size);
 // The bytes have arrived after the next wait. The driver may wait at once, unless `to` is pinned (gpu_memory.h).
 void gpu_stream_download(struct gpu_stream *s, void *to, const void *from, size_t size);
-void gpu_stream_copy(struct gpu_stream *s, void *to, const void *from, size_t size);  // within the device
+// Within the device, or from plain or pooled memory of one that it is linked with (gpu_memory.h).
+void gpu_stream_copy(struct gpu_stream *s, void *to, const void *from, size_t size);
 void gpu_stream_fill(struct gpu_stream *s, void *to, uint8_t byte, size_t size);
 
 // ---- events: points in a stream, with their times on the GPU's clock ----
 
 struct gpu_event;
 
-enum gpu_event_use { GPU_EVENT_TIMED, GPU_EVENT_AWAITED };  // only the latter may be given to gpu_event_wait
+enum gpu_event_use {
+    GPU_EVENT_TIMED,
+    GPU_EVENT_AWAITED,   // only this may be given to gpu_event_wait
+    GPU_EVENT_FOLLOWED,  // only for gpu_stream_follow. It has no time, and so costs the GPU least
+};
 
 struct gpu_event *gpu_event_open(struct gpu_device *d, enum gpu_event_use use);  // NULL: the device has an error
 void gpu_event_close(struct gpu_device *d, struct gpu_event *e);                 // takes NULL
 void gpu_event_record(struct gpu_stream *s, struct gpu_event *e);
 void gpu_event_wait(struct gpu_device *d, struct gpu_event *e);
+// The stream's later work waits for the event, as it was last recorded. The host doesn't wait.
+void gpu_stream_follow(struct gpu_stream *s, struct gpu_event *e);
 // The time between two events that the GPU has passed. It is never negative, and 0 after an error.
 float gpu_event_elapsed_ms(struct gpu_device *d, struct gpu_event *from, struct gpu_event *to);
 

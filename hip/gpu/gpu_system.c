@@ -28,9 +28,14 @@ bool gpu_system_has_module(bool amd)
     return has_file("/proc/driver/nvidia") || has_file("/dev/nvidiactl") || has_file("/dev/nvmap");
 }
 
+bool gpu_system_is_wsl(void)
+{
+    return has_file("/dev/dxg");
+}
+
 bool gpu_system_has_driver(void)
 {
-    if (gpu_system_has_module(false) || gpu_system_has_module(true) || has_file("/dev/dxg")) return true;
+    if (gpu_system_has_module(false) || gpu_system_has_module(true) || gpu_system_is_wsl()) return true;
     return getenv("MYCEL_CUDA_LIBRARY") || getenv("MYCEL_HIP_LIBRARY");
 }
 

@@ -12,6 +12,7 @@
 // False if no driver can show a GPU, since Linux has no vendor's module and no library is named. It loads nothing.
 bool gpu_system_has_driver(void);
 bool gpu_system_has_module(bool amd);  // Linux has that vendor's; false in WSL2, where it needs none
+bool gpu_system_is_wsl(void);          // Windows has the GPUs
 // True if AMD's kernel driver is loaded but this user has no access; `why` gets a remedy.
 bool gpu_system_forbids(char *why, size_t why_size);
 // Size of the card's own memory in bytes; false if the kernel doesn't report it. For an integrated GPU, the driver's

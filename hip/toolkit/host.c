@@ -183,7 +183,7 @@ static int open_queue(void)
     if (!error) error = host_check(mycel_queue_open(host.mesh, &host.queue));
     if (error) return error;
     host.queue->forgives = true;
-    host.queue->takes_help = !host.mesh && !host.queue->devices;
+    host.queue->takes_help = !host.mesh;
     return MYCEL_HOST_OK;
 }
 

@@ -85,7 +85,6 @@ static int read_rows(const struct rows *to, const struct rows *from, size_t widt
 
 static int copy_rows(struct host *h, const struct rows *to, const struct rows *from, size_t width, size_t height)
 {
-    if (to->pitch == width && from->pitch == width) width *= height, height = 1;
     if (from->array && !to->array && height > 1) return read_rows(to, from, width, height);
     int failure = MYCEL_OK;
     for (size_t row = 0; row < height && !failure; row++) {
@@ -118,10 +117,41 @@ static int fill_rows(const struct rows *to, int byte, size_t width, size_t heigh
 }
 
 // The host is about to use these rows itself.
-static int await_rows(struct host *h, const struct rows *r)
+static int await_rows(struct host *h, const struct rows *r, bool writes)
 {
     const struct host_block *b = r->array || !r->span ? NULL : host_find_block((uintptr_t)r->address);
-    return b ? host_await_bytes(h, b, r->address, r->span) : MYCEL_HOST_OK;
+    return b ? host_await_bytes(h, b, r->address, r->span, writes) : MYCEL_HOST_OK;
+}
+
+// Queues a copy between an array and one row of a block that has none. The parts outside its pinned pages go apart.
+static int copy_later(struct host *h, struct host_block *b, const struct transfer *t)
+{
+    const bool is_read = t->from.array;
+    const struct rows *device = is_read ? &t->from : &t->to;
+    uint8_t *const begin = is_read ? t->to.address : t->from.address, *const end = begin + t->width;
+    const size_t unaligned = MIN(-device->offset % sizeof(uint64_t), t->width);
+    int failure = MYCEL_OK;
+    if (!is_read) host_note_upload(h, begin + unaligned, t->width - unaligned);
+    host_expect_bytes(h, b, begin, t->width, is_read);
+    for (uint8_t *at = begin, *stop; at < end && !failure; at = stop) {
+        const size_t offset = device->offset + (size_t)(at - begin);
+        stop = b->pinned_by && at < b->pinned_end ? MIN(at < b->pinned ? b->pinned : b->pinned_end, end) : end;
+        failure =
+            queue_transfer_later(is_read ? ARRAY_READ : ARRAY_WRITE, device->array, offset, at, (size_t)(stop - at));
+    }
+    return host_check(failure);
+}
+
+// The block of the host's side, if the queue may use it after the call; else NULL. A GPU copies pinned pages itself,
+// and a call that synchronises then waits for all of the queue.
+static struct host_block *find_late_block(struct host *h, const struct transfer *t, bool synchronises)
+{
+    const struct rows *side = t->to.array ? &t->from : &t->to;
+    if (t->is_fill || !t->from.array == !t->to.array || !side->kind || t->height > 1) return NULL;
+    struct host_block *b = host_find_block((uintptr_t)side->address);
+    host_pin_for_copy(h, side->address, t->width);
+    if (b->pinned_by && t->width > ARRAY_PIECE) return b;
+    return t->from.array && !synchronises && (h->queue->devices || queue_defers_results(h->queue)) ? b : NULL;
 }
 
 // Beside GPUs and on a mesh, a copy to pinned memory needn't wait. A later read of the queue comes after it anyway.
@@ -129,18 +159,14 @@ static int run_transfer(struct host *h, struct transfer *t, bool synchronises)
 {
     int error = reach_rows(h, &t->to);
     if (!error && !t->is_fill) error = reach_rows(h, &t->from);
-    if (!error && !t->from.array) error = await_rows(h, &t->to);
-    if (!error) error = await_rows(h, &t->from);
+    if (!error && !t->from.array) error = await_rows(h, &t->to, true);
+    if (!error) error = await_rows(h, &t->from, false);
     // The second side may have settled what the first has reached.
     if (t->to.array && t->to.kind != MYCEL_HOST_ON_THE_DEVICE) h->is_unsettled = true;
     if (error) return error;
-    if (!t->is_fill && !t->from.array != !t->to.array)
-        host_pin_for_copy(h, t->to.array ? t->from.address : t->to.address, t->width * t->height);
-    const bool may_be_late = !synchronises && (h->queue->devices || queue_defers_results(h->queue));
-    if (may_be_late && t->from.array && !t->to.array && t->height == 1) {
-        host_expect_bytes(h, host_find_block((uintptr_t)t->to.address), t->to.address, t->width);
-        return host_check(queue_read_later(t->from.array, t->from.offset, t->to.address, t->width));
-    }
+    if (t->to.pitch == t->width && t->from.pitch == t->width) t->width *= t->height, t->height = 1;
+    struct host_block *late = find_late_block(h, t, synchronises);
+    if (late) return copy_later(h, late, t);
     return t->is_fill ? fill_rows(&t->to, t->byte, t->width, t->height)
                       : copy_rows(h, &t->to, &t->from, t->width, t->height);
 }

@@ -125,6 +125,7 @@ int host_open_module(const struct host *h, const struct host_unit *u, const stru
     if (!failure && profiler_is_on()) kernel_set_title(*k, host_make_title(h, kernel));
     // Holders also need the traced image to fetch single elements.
     if (!failure && !kernel_races_are_sought() && !h->mesh) failure = mycel_kernel_option(*k, "-DMYCEL_UNTRACED");
+    if (!failure) failure = mycel_kernel_option(*k, "-DMYCEL_ZONES");  // hip/user/device/address_table.h
     return failure;
 }
 
@@ -381,12 +382,13 @@ static int merge_total(const struct launch *l, uint32_t i)
 }
 
 // Beside GPUs, the queue merges totals into the device's own memory.
-// It can't for a kernel with stored pointers, which host_call may repeat without targets.
+// It can't for a kernel with stored pointers beside shared memory, which host_call may repeat without targets.
 static bool does_queue_merge(const struct launch *l)
 {
     const struct mycel_queue *q = l->host->queue;
     if (l->lists || !q->devices) return !l->lists && queue_defers_results(q);
-    if (l->call.code->traits & (KERNEL_TRAIT_FOLLOWS_POINTERS | KERNEL_TRAIT_STORES_POINTERS)) return false;
+    const bool has_pointers = l->call.code->traits & (KERNEL_TRAIT_FOLLOWS_POINTERS | KERNEL_TRAIT_STORES_POINTERS);
+    if (has_pointers && host_has_shared_memory()) return false;
     for (uint32_t i = 0; i < l->call.count; i++)
         if (l->merged[i].pointer && host_find_shared(l->merged[i].pointer)) return false;
     return true;

@@ -3,7 +3,8 @@
 // On one GPU, a large managed block is unified instead: the driver moves its pages, and it has no twin.
 //
 //   push   before an operation uses a mirror: bytes in which the view differs from the twin go to both others
-//   pull   when the program synchronises: bytes in which the mirror differs from the twin go to both others
+//   pull   when the program synchronises: bytes in which the mirror differs from the twin go to both others. A
+//          snapshot (host_snapshots.c) spares it the pages without any
 //
 // Invariants
 //   1. A pull stores only bytes that the device has changed, so any thread may use the view's other bytes meanwhile.
@@ -13,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "hip/arrays/gpus/devices.h"
 #include "hip/arrays/queue/queue.h"
@@ -21,7 +23,6 @@
 #include "hip/toolkit/written_pages.h"
 
 enum {
-    PIECE = 4096,              // bytes that are compared at once
     WATCHED_LEAST = 64 << 10,  // a smaller block is compared whole
     EXACT_RUNS_MOST = 256,     // of a push; for more it is cheaper to pull first
     PULLED_AT_ONCE = 16 << 20,
@@ -41,19 +42,24 @@ static bool has_followed;
 
 // ---- blocks ----
 
-// A GPU's writes would escape written_pages.h, so a block with a mirror isn't pinned.
+// A GPU's writes would escape written_pages.h, so a block with a mirror isn't pinned. Nor are the pages that registered
+// memory shares with other data, since a driver refuses a copy that lies only partly in pinned memory.
 void host_pin_for_copy(struct host *h, const void *at, size_t size)
 {
-    struct host_block *b = h->queue->devices && size >= LARGE_COPY ? host_find_block((uintptr_t)at) : NULL;
-    if (!b || b->kind != MYCEL_HOST_PINNED || b->array) return;
+    struct host_block *b = h->queue->devices && size >= ARRAY_GPU_OVERLAPPED ? host_find_block((uintptr_t)at) : NULL;
+    if (!b || (b->kind != MYCEL_HOST_PINNED && b->kind != MYCEL_HOST_REGISTERED) || b->array) return;
     if (b->pinned_by || b->is_pin_refused || queue_is_inherited(h->queue)) return;
-    b->is_pin_refused = !array_devices_pin(h->queue->devices, b->view.pages, (size_t)(b->view.end - b->view.pages));
+    const uintptr_t page = (uintptr_t)getpagesize(), begin = (uintptr_t)b->bytes;
+    b->pinned = b->view.bytes ? b->view.pages : b->bytes + -begin % page;
+    b->pinned_end = b->view.bytes ? b->view.end : b->bytes + b->size - (begin + b->size) % page;
+    b->is_pin_refused = b->pinned >= b->pinned_end ||
+                        !array_devices_pin(h->queue->devices, b->pinned, (size_t)(b->pinned_end - b->pinned));
     if (!b->is_pin_refused) b->pinned_by = h->queue;
 }
 
 static void unpin(struct host_block *b)
 {
-    if (b->pinned_by && !queue_is_inherited(b->pinned_by)) array_devices_unpin(b->pinned_by->devices, b->view.pages);
+    if (b->pinned_by && !queue_is_inherited(b->pinned_by)) array_devices_unpin(b->pinned_by->devices, b->pinned);
     b->pinned_by = NULL;
 }
 
@@ -92,6 +98,7 @@ void host_unshare(struct host_block *b)
     unpin(b);
     mycel_array_close(b->array);
     mycel_array_close(b->in_place);
+    host_drop_snapshot(b);
     free(b->twin);
     b->array = b->in_place = NULL;
     b->twin = NULL;
@@ -131,9 +138,9 @@ void host_note_upload(struct host *h, const void *bytes, size_t size)
 // Makes up for the searches that were left out. Kernels and copies may have moved those bytes to any array.
 static int search_arrays(struct host *h)
 {
-    const bool is_due = !has_followed && uploaded > SEARCHED_MOST && pinned_count;
+    const bool has_skipped = !has_followed && uploaded > SEARCHED_MOST && pinned_count;
     has_followed = true;
-    if (!is_due) return MYCEL_HOST_OK;
+    if (!has_skipped) return MYCEL_HOST_OK;
     uint8_t *piece = malloc(PULLED_AT_ONCE);
     int error = piece ? MYCEL_HOST_OK : host_refuse(MYCEL_HOST_FAULT, "out of memory");
     for (struct mycel_array *a = h->queue->arrays; a && piece; a = a->next) {
@@ -213,19 +220,62 @@ static void take_changes(uint8_t *view, uint8_t *twin, const uint8_t *now, size_
         if (now[at] != twin[at]) ((volatile uint8_t *)view)[at] = twin[at] = now[at];
 }
 
-static int pull(struct host_block *b)
+struct pull {
+    struct host_block *block;
+    uint8_t *marks, *fetched;
+    size_t pulled, changed;  // bytes; the latter in whole pages
+};
+
+// The next run of marked pages from `at` on, within the mirror's offsets up to `end`. It may be empty.
+static struct kernel_range find_run(const struct pull *p, size_t at, size_t end)
+{
+    if (!p->marks) return (struct kernel_range){at, end};
+    while (at < end && !p->marks[at / HOST_PAGE]) at = MIN(roundup(at + 1, HOST_PAGE), end);
+    size_t stop = at;
+    while (stop < end && p->marks[stop / HOST_PAGE]) stop = MIN(roundup(stop + 1, HOST_PAGE), end);
+    return (struct kernel_range){at, stop};
+}
+
+static void take_run(struct pull *p, struct kernel_range run, const uint8_t *now)
+{
+    const struct host_block *b = p->block;
+    for (size_t at = run.begin - b->lead, size; at < run.end - b->lead; at += size, now += size) {
+        size = MIN(run.end - b->lead - at, HOST_PAGE);
+        p->pulled += size;
+        if (memcmp(now, b->twin + at, size) == 0) continue;
+        p->changed += size;
+        take_changes(b->bytes + at, b->twin + at, now, size);
+    }
+}
+
+// All runs of a window share one wait.
+static int pull_window(struct host *h, struct pull *p, size_t begin, size_t end)
+{
+    int failure = MYCEL_OK;
+    for (struct kernel_range r = find_run(p, begin, end); r.begin < end && !failure; r = find_run(p, r.end, end)) {
+        uint8_t *to = p->fetched + (r.begin - begin);
+        failure = p->marks ? queue_transfer_later(ARRAY_READ, p->block->array, r.begin, to, r.end - r.begin)
+                           : mycel_array_read(p->block->array, r.begin, to, r.end - r.begin);
+    }
+    const int later_failure = p->marks ? mycel_queue_wait(h->queue) : MYCEL_OK;
+    if (failure || later_failure) return host_check(failure ? failure : later_failure);
+    for (struct kernel_range r = find_run(p, begin, end); r.begin < end; r = find_run(p, r.end, end))
+        take_run(p, r, p->fetched + (r.begin - begin));
+    return host_check(MYCEL_OK);
+}
+
+static int pull(struct host *h, struct host_block *b)
 {
     const size_t begin = MAX(b->array->changed_begin, b->lead), end = b->array->changed_end;
-    uint8_t *piece = malloc(MIN(b->size, PULLED_AT_ONCE));
-    int error = piece ? MYCEL_HOST_OK : host_refuse(MYCEL_HOST_FAULT, "out of memory");
-    for (size_t at = begin, size; piece && at < end && !error; at += size) {
-        size = MIN(end - at, PULLED_AT_ONCE);
-        error = host_check(mycel_array_read(b->array, at, piece, size));
-        if (!error) take_changes(b->bytes + at - b->lead, b->twin + at - b->lead, piece, size);
-    }
-    free(piece);
+    struct pull p = {b, .fetched = malloc(MIN(b->size, PULLED_AT_ONCE))};
+    int error = p.fetched ? MYCEL_HOST_OK : host_refuse(MYCEL_HOST_FAULT, "out of memory");
+    if (!error && begin < end) error = host_mark_changes(h, b, begin, end, &p.marks);
+    for (size_t at = begin; p.fetched && at < end && !error; at += PULLED_AT_ONCE)
+        error = pull_window(h, &p, at, MIN(at + PULLED_AT_ONCE, end));
+    free(p.marks);
+    free(p.fetched);
     b->array->changed_end = 0;
-    return error;
+    return error ? error : host_review_snapshot(h, b, p.pulled, p.changed);
 }
 
 // Nothing tells which bytes the host will read, so a synchronisation fetches all that kernels may have written.
@@ -250,32 +300,43 @@ int host_settle(struct host *h)
     int error = host_has_failed() ? MYCEL_HOST_FAULT : host_check(mycel_queue_wait(h->queue));
     if (h->mesh && !error) warn_of_costly_pulls();
     for (uint32_t i = 0; i < listed_count && !error; i++)
-        if (is_ahead(listed[i])) error = pull(listed[i]);
+        if (is_ahead(listed[i])) error = pull(h, listed[i]);
     if (!error) h->is_unsettled = h->has_follower = false, h->settlements++;
     return error;
 }
 
-void host_expect_bytes(struct host *h, struct host_block *b, const uint8_t *bytes, size_t size)
+static bool is_pending(const struct host *h, const struct host_due *due)
 {
-    const bool has_others = b->due.end && b->due.settlements == h->settlements;
-    b->due.begin = has_others ? MIN(b->due.begin, bytes) : bytes;
-    b->due.end = has_others ? MAX(b->due.end, bytes + size) : bytes + size;
-    b->due.settlements = h->settlements;
+    return due->end && due->settlements == h->settlements;
+}
+
+void host_expect_bytes(struct host *h, struct host_block *b, const uint8_t *bytes, size_t size, bool writes)
+{
+    struct host_due *due = writes ? &b->written : &b->read;
+    const bool has_others = is_pending(h, due);
+    due->begin = has_others ? MIN(due->begin, bytes) : bytes;
+    due->end = has_others ? MAX(due->end, bytes + size) : bytes + size;
+    due->settlements = h->settlements;
     h->is_unsettled = true;
 }
 
-int host_await_bytes(struct host *h, const struct host_block *b, const uint8_t *bytes, size_t size)
+static bool is_due(const struct host *h, const struct host_due *due, const uint8_t *bytes, size_t size)
 {
-    const bool is_due =
-        b->due.end && b->due.settlements == h->settlements && bytes < b->due.end && b->due.begin < bytes + size;
-    return is_due ? host_settle(h) : MYCEL_HOST_OK;
+    return is_pending(h, due) && bytes < due->end && due->begin < bytes + size;
+}
+
+int host_await_bytes(struct host *h, const struct host_block *b, const uint8_t *bytes, size_t size, bool writes)
+{
+    const bool must_wait = is_due(h, &b->written, bytes, size) || (writes && is_due(h, &b->read, bytes, size));
+    return must_wait ? host_settle(h) : MYCEL_HOST_OK;
 }
 
 // ---- pushing ----
 
 static size_t first_change(const struct host_block *b, size_t at, size_t end)
 {
-    while (at < end && memcmp(b->bytes + at, b->twin + at, MIN(PIECE, end - at)) == 0) at += MIN(PIECE, end - at);
+    while (at < end && memcmp(b->bytes + at, b->twin + at, MIN(HOST_PAGE, end - at)) == 0)
+        at += MIN(HOST_PAGE, end - at);
     while (at < end && b->bytes[at] == b->twin[at]) at++;
     return at;
 }
@@ -286,9 +347,9 @@ static size_t end_of_change(const struct host_block *b, size_t at, size_t end)
         while (++at < end && b->bytes[at] != b->twin[at]) continue;
         return at;
     }
-    size_t stop = MIN(at + PIECE, end);
-    while (stop < end && memcmp(b->bytes + stop, b->twin + stop, MIN(PIECE, end - stop)) != 0)
-        stop += MIN(PIECE, end - stop);
+    size_t stop = MIN(at + HOST_PAGE, end);
+    while (stop < end && memcmp(b->bytes + stop, b->twin + stop, MIN(HOST_PAGE, end - stop)) != 0)
+        stop += MIN(HOST_PAGE, end - stop);
     while (stop > at + 1 && b->bytes[stop - 1] == b->twin[stop - 1]) stop--;
     return stop;
 }
@@ -298,12 +359,13 @@ static int push_range(struct host *h, struct host_block *b, size_t at, size_t en
 {
     int error = MYCEL_HOST_OK;
     while (!error && (at = first_change(b, at, end)) < end) {
-        if (is_ahead(b) && ++*runs > EXACT_RUNS_MOST && (error = pull(b))) break;
+        if (is_ahead(b) && ++*runs > EXACT_RUNS_MOST && (error = pull(h, b))) break;
         const size_t stop = end_of_change(b, at, end), word = at & -sizeof(uint64_t);
         const uint64_t changed_begin = b->array->changed_begin, changed_end = b->array->changed_end;
         memcpy(b->twin + at, b->bytes + at, stop - at);
         host_note_pointers(h, b->twin + word, MIN(stop + sizeof(uint64_t) - 1, b->size) - word);
         error = host_check(mycel_array_write(b->array, b->lead + at, b->twin + at, stop - at));
+        if (!error) error = host_update_snapshot(b, b->lead + at, stop - at);
         b->array->changed_begin = changed_begin, b->array->changed_end = changed_end;  // the twin has these bytes
         at = stop;
     }
@@ -333,7 +395,7 @@ static int push(struct host *h, struct host_block *b, bool is_new)
 static int reach_block(struct host *h, struct host_block *b)
 {
     const bool is_new = !b->array;
-    int error = host_await_bytes(h, b, b->bytes, b->size);
+    int error = host_await_bytes(h, b, b->bytes, b->size, true);
     if (!error && is_new) error = open_array(h, b);
     h->is_unsettled = true;
     return error || !b->twin ? error : push(h, b, is_new);

@@ -59,7 +59,7 @@ static bool lost(int device)
 
 // ---- work, done at once or when somebody waits ----
 
-enum job_kind { JOB_COPY, JOB_SET, JOB_LAUNCH, JOB_PRODUCT, JOB_USER_LAUNCH, JOB_EVENT };
+enum job_kind { JOB_COPY, JOB_SET, JOB_LAUNCH, JOB_PRODUCT, JOB_USER_LAUNCH, JOB_HELPER, JOB_EVENT, JOB_FOLLOW };
 
 struct job {
     enum job_kind kind;
@@ -71,6 +71,8 @@ struct job {
     unsigned grid[3], block[3], dynamic_bytes;
     int device;
     _Alignas(16) unsigned char args[512];
+    const void *stream;
+    bool is_done;
 };
 
 static struct job *jobs;
@@ -119,6 +121,8 @@ static void job_run(const struct job *j)
     case JOB_LAUNCH: own_kernel_launch(j->kernel, j->args, j->grid, arena.base, arena.used); break;
     case JOB_PRODUCT: blas_product((const struct blas_call *)(const void *)j->args); break;
     case JOB_USER_LAUNCH: run_user_launch(j); break;
+    case JOB_HELPER: has_faulted[j->device] |= !user_kernel_launch(j->to, j->grid, j->block, 0, j->args); break;
+    case JOB_FOLLOW: break;
     case JOB_EVENT: ((struct event *)j->to)->ms = clocks_us[j->device] / 1e3; break;
     }
 }
@@ -126,7 +130,8 @@ static void job_run(const struct job *j)
 static void jobs_run(void)
 {
     arena_guard(false);
-    for (size_t i = 0; i < job_count; i++) job_run(jobs + i);
+    for (size_t i = 0; i < job_count; i++)
+        if (!jobs[i].is_done) job_run(jobs + i);
     job_count = 0;
     arena_guard(true);
 }
@@ -266,129 +271,7 @@ static int fake_free(void *address)
     return arena_free(address) ? 0 : INVALID;
 }
 
-static int transfer(void *to, const void *from, size_t size)
-{
-    if (!arena_allows(to, size) || !arena_allows(from, size)) return INVALID;
-    struct job j = {.kind = JOB_COPY, .to = to, .from = from, .size = size};
-    job_add(&j);
-    return 0;
-}
-
-static int fake_host_alloc(void **address, size_t size, unsigned flags)
-{
-    CALL_ON("host_alloc", current.device);
-    if (flags) return INVALID;
-    if (fake_control.lockable && size > fake_control.lockable) return OUT_OF_MEMORY;
-    *address = reach_allocate_locked(size);
-    return *address ? 0 : OUT_OF_MEMORY;
-}
-
-static int fake_host_free(void *address)
-{
-    CALL("host_free");
-    jobs_run();
-    return reach_free_locked(address) ? 0 : INVALID;
-}
-
-static int fake_host_pin(void *address, size_t size, unsigned flags)
-{
-    CALL_ON("host_pin", current.device);
-    if (flags > 1 || !reach_pin(address, size)) return INVALID;
-    system_trace(current.device, "pin", size);
-    return 0;
-}
-
-// Neither vendor promises to wait for the copies that use the pages.
-static int fake_host_unpin(void *address)
-{
-    CALL_ON("host_unpin", current.device);
-    const uintptr_t begin = (uintptr_t)address, size = reach_unpin(address);
-    for (const struct job *j = jobs; j < jobs + job_count; j++)
-        if ((uintptr_t)j->to - begin < size || (uintptr_t)j->from - begin < size) abort();
-    system_trace(current.device, "unpin", size);
-    return size ? 0 : INVALID;
-}
-
-static int fake_upload(void *to, const void *from, size_t size, void *stream)
-{
-    (void)stream;
-    CALL_ON("upload", current.device);
-    system_trace(current.device, "upload", size);
-    if (current.amd && user_kernel_is_open() && system_is_mapped_file(from)) return BROKEN;  // AMD's may hang
-    if (fake_control.watch) fake_control.from_files += system_is_mapped_file(from);
-    return transfer(to, from, size);
-}
-
-static int fake_download(void *to, const void *from, size_t size, void *stream)
-{
-    (void)stream;
-    CALL_ON("download", current.device);
-    system_trace(current.device, "download", size);
-    if (user_kernel_is_open()) system_spoil(from, size);
-    return transfer(to, from, size);
-}
-
-static int fake_copy(void *to, const void *from, size_t size, void *stream)
-{
-    (void)stream;
-    CALL_ON("copy", current.device);
-    system_trace(current.device, "copy", size);
-    return transfer(to, from, size);
-}
-
-static int fake_set(void *to, unsigned char value, size_t size, void *stream)
-{
-    (void)stream;
-    CALL_ON("set", current.device);
-    if (!arena_allows(to, size)) return INVALID;
-    struct job j = {.kind = JOB_SET, .to = to, .value = value, .size = size};
-    job_add(&j);
-    return 0;
-}
-
-static int fake_stream_open(void **stream, unsigned flags)
-{
-    (void)flags;
-    CALL_ON("stream_open", current.device);
-    *stream = malloc(1);
-    return *stream ? 0 : OUT_OF_MEMORY;
-}
-
-static int fake_stream_close(void *stream)
-{
-    CALL_ON("stream_close", current.device);
-    free(stream);
-    return 0;
-}
-
-// A driver that wasn't told to sleep keeps a core busy until the card is done.
-static void wait_for_card(void)
-{
-    fake_control.waits++;
-    if (!(context_flags[current.device] & SLEEPS)) fake_control.spins++;
-}
-
-static int fake_stream_wait(void *stream)
-{
-    (void)stream;
-    CALL_ON("stream_wait", current.device);
-    wait_for_card();
-    if (getenv("MYCEL_FAKE_LATE")) system_trace(current.device, "wait", 0);
-    jobs_run();
-    mapping_settle(current.device, current.amd && !strncmp(system_amd_processor(), "gfx12", strlen("gfx12")));
-    return take_fault();
-}
-
-// Queued work is done at every other question.
-static int fake_stream_query(void *stream)
-{
-    static unsigned asked;
-    (void)stream;
-    CALL_ON("stream_query", current.device);
-    if (job_count && asked++ % 2 == 0) return NOT_READY;
-    jobs_run();
-    return take_fault();
-}
+#include "tests/fake/driver_streams.inc"
 
 static int fake_event_open(void **event, unsigned flags)
 {
@@ -409,9 +292,8 @@ static int fake_event_close(void *event)
 
 static int fake_event_record(void *event, void *stream)
 {
-    (void)stream;
     CALL_ON("event_record", current.device);
-    job_add(&(struct job){.kind = JOB_EVENT, .to = event});
+    job_add(&(struct job){.kind = JOB_EVENT, .to = event, .stream = stream});
     return 0;
 }
 
@@ -460,7 +342,7 @@ static int fake_module_close(void *module)
 static int fake_function(void **function, void *module, const char *name)
 {
     CALL_ON("function", current.device);
-    if (!strcmp(name, "mycel_kernel")) return (*function = user_kernel_open(module, current.amd, name)) ? 0 : BAD_IMAGE;
+    if (user_kernel_has_name(name)) return (*function = user_kernel_open(module, current.amd, name)) ? 0 : BAD_IMAGE;
     return (*function = own_kernel_find(module, name, current.amd)) ? 0 : NOT_FOUND;
 }
 
@@ -496,12 +378,14 @@ static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
     if (shared > (user_kernel_is(function) ? user_kernel_dynamic_limit(function) : 0)) return INVALID;
     if (user_kernel_is(function)) {
         const struct kernel_call *given = args[0];
+        if (user_kernel_helper_size(function)) return launch_helper(function, gx, bx, stream, given);
         if (call("user_launch")) return BROKEN;
         system_trace(current.device, given->over ? "launch" : "scan",
                      given->over ? gx * gy * gz : 8 * given->values[2]);
         struct job j = {JOB_USER_LAUNCH, function, .grid = {gx, gy, gz}, .block = {bx, by, bz},
                         .dynamic_bytes = shared};
         memcpy(j.args, given, sizeof *given);
+        j.stream = stream;
         job_add(&j);
         return fake_control.late ? 0 : take_fault();
     }

@@ -27,7 +27,8 @@
 //   MYCEL_FAKE_FORGE=PIPE        each launch of a user's kernel writes the head of a launcher's answer there: its kind
 //                                and part are the kernel's second argument, its size the third
 //   MYCEL_FAKE_TRACE=FILE        gets a line "DEVICE CALL NUMBER" for each alloc, managed, map, unmap, pin, unpin,
-//                                upload, download, copy and scan with its bytes, and each user's launch with its blocks
+//                                upload, download, copy and scan with its bytes, each user's launch and each helper
+//                                kernel with its blocks, and `follow` where a stream waits for another
 //   MYCEL_FAKE_GFX942=PROGRAM    AMD's side takes only gfx942, and this emulator (gfx942/README.md) executes the code
 //                                objects, users' and mycel's. Without it, that side runs the kernels' source
 //   MYCEL_FAKE_GFX942_COUNTS=FILE   gets a line "KERNEL INSTRUCTIONS SIMULATED" for each launch there: all that its
@@ -35,6 +36,10 @@
 //   MYCEL_FAKE_CACHE=FOLDER      NVIDIA's side keeps users' compiled PTX there
 //   MYCEL_FAKE_LATE=1            what is queued is done only when somebody waits, and the trace has each `wait` for a
 //                                stream, and each `await` of an event
+//   MYCEL_FAKE_ORDER=own|others  with it, a wait does only the work that its stream needs: of other streams as late as
+//                                their events allow, or as early
+//   MYCEL_FAKE_LINKS=1|broken    devices copy straight from each other, which the trace calls `link`; or lose the bytes
+//   MYCEL_FAKE_DISPLAY=1         NVIDIA's card has a watchdog, as under an X server
 //   MYCEL_FAKE_UNITS=N           multiprocessors of each device (2), each for 1,536 threads in up to 16 blocks
 //   MYCEL_FAKE_WAVE_US=N         by its events, each wave of a user's kernel takes so long (100), all else no time
 //   MYCEL_FAKE_BLOCK_US=N        .. each block instead, as if the memory's speed were the limit

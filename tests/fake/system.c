@@ -234,6 +234,7 @@ bool system_attribute(int attribute, int *value)
     switch (attribute) {
     case 16:  // NVIDIA's number, and AMD's
     case 63: *value = (int)number_of("MYCEL_FAKE_UNITS", UNITS); return true;
+    case 17: *value = getenv("MYCEL_FAKE_DISPLAY") != NULL; return true;
     case 18: *value = fake_control.shares; return true;
     case 20: *value = getenv("MYCEL_FAKE_EXCLUSIVE") ? 3 : 0; return true;
     case 75: *value = capability() / 10; return true;

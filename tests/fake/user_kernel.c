@@ -175,7 +175,7 @@ bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned b
     kernel->grid.parameters = &call;
     memcpy(kernel->grid.blocks, grid, sizeof kernel->grid.blocks);
     memcpy(kernel->grid.threads, block, sizeof kernel->grid.threads);
-    forge_answer();
+    if (!user_kernel_helper_size(function)) forge_answer();
     if (kernel->code_object)
         return gfx942_launch(kernel->code_object, grid, block, dynamic_bytes, parameters, sizeof(struct kernel_call));
     const struct kernel_table *table = (void *)(uintptr_t)call.values[KERNEL_VALUE_TABLE];
@@ -217,6 +217,17 @@ bool user_kernel_allow_dynamic(void *function, int bytes)
 bool user_kernel_is(const void *function)
 {
     return (uintptr_t)function - (uintptr_t)kernels < sizeof kernels;
+}
+
+bool user_kernel_has_name(const char *name)
+{
+    return !strcmp(name, KERNEL_ENTRY) || !strcmp(name, "mycel_check_gaps") || !strcmp(name, "mycel_merge_sums");
+}
+
+size_t user_kernel_helper_size(const void *function)
+{
+    const struct ptx_entry *entry = &((const struct user_kernel *)function)->grid.entry;
+    return entry->run && strcmp(entry->name, KERNEL_ENTRY) ? entry->size : 0;
 }
 
 bool user_kernel_is_open(void)

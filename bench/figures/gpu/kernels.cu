@@ -176,6 +176,26 @@ static int *make_pinned()
     return (int *)host;
 }
 
+// Each part goes up, is computed, and comes down on a stream of its own, so the bus can work both ways beside kernels.
+static void run_overlap()
+{
+    enum { PARTS = 8 };
+    const int part = length / PARTS;
+    float *in = (float *)make_pinned(), *out = (float *)make_pinned();
+    float *x = make_zeros<float>(length), *y = make_zeros<float>(length);
+    cudaStream_t streams[PARTS];
+    for (cudaStream_t &stream : streams) CHECK(cudaStreamCreate(&stream));
+    for (int i = 0; i < length; i++) in[i] = i % 1000;
+    measure(out, length, [&] {
+        for (int k = 0, at = 0; k < PARTS; k++, at += part) {
+            CHECK(cudaMemcpyAsync(x + at, in + at, part * sizeof(float), cudaMemcpyHostToDevice, streams[k]));
+            triad<<<part / THREADS, THREADS, 0, streams[k]>>>(y + at, x + at, x + at, part);
+            CHECK(cudaMemcpyAsync(out + at, y + at, part * sizeof(float), cudaMemcpyDeviceToHost, streams[k]));
+        }
+        CHECK(cudaDeviceSynchronize());
+    });
+}
+
 static void run_copy()
 {
     float *x = make_noise(length, 1), *y = make_noise(length, 2);
@@ -410,6 +430,7 @@ static const struct row {
     {"download", [] { measure_download(std::vector<int>(length).data()); }},
     {"upload-pinned", [] { measure_upload(make_pinned()); }},
     {"download-pinned", [] { measure_download(make_pinned()); }},
+    {"overlap", run_overlap},
     {"copy", run_copy},
     {"managed", run_managed},
     {"strided", [] { measure_strided(count_strided_blocks()); }},

@@ -58,9 +58,14 @@ static uint64_t address_of(uint32_t region)
     return region ? SPAN + region * REGION_STEP % SPAN : 0;
 }
 
+bool array_memory_lies_apart(uint64_t address)
+{
+    return address - SPAN < SPAN;
+}
+
 uint64_t array_memory_slack(uint64_t address)
 {
-    return address - SPAN < SPAN ? UINT64_C(1) << 32 : GUARD_SIZE;
+    return array_memory_lies_apart(address) ? UINT64_C(1) << 32 : GUARD_SIZE;
 }
 
 // ---- mapping ----

@@ -31,6 +31,7 @@ enum array_memory_use {
 bool array_memory_map(struct array_memory *m, uint64_t size, uint64_t padded, uint64_t address,
                       enum array_memory_use use);
 void array_memory_unmap(struct array_memory *m);
+bool array_memory_lies_apart(uint64_t address);  // it is among those that only arrays get
 // The bytes around an array at this address in which nothing but other arrays lies.
 uint64_t array_memory_slack(uint64_t address);
 // The bytes that this process could still use, by the machine's free memory and its own limits.

@@ -1,5 +1,9 @@
 // Arithmetic of spans (hip/user/formats/reach.h), and layouts, which give each byte of an array to one holder. Messages
 // carry the bytes that two spans have in common *packed*: in ascending order, without addresses. Pure; any thread.
+//
+// A byte's owner follows from four numbers, the array's layout, and not from who wrote it last. So no map of ranges
+// grows, a trap finds the owner by arithmetic, and a kernel of one block that sets the walls of a plate takes nothing
+// away from the other holders. The price is that a write to another holder's byte travels both ways.
 #ifndef HIP_ARRAYS_COMMON_SPANS_H
 #define HIP_ARRAYS_COMMON_SPANS_H
 

@@ -3,6 +3,10 @@
 // copies are merged into the array afterwards. A copy has the array's margins and guards, so a stray atomic is found
 // as it is on one core. The engine's thread, unless a function says otherwise.
 //
+// Cores change private copies, and not the array itself. A locked addition costs several times a plain one, and far
+// more where cores meet. Copies cost the same whatever the indices are, so their cost is known before the launch. The
+// price is that a huge array with few changes stays on one core.
+//
 // Invariants
 //   1. A copy that is marked as neutral has only that value. Merging makes it so again, and the next launch takes it.
 //   2. All copies take at most the budget, and between launches at most COPIES_KEPT_BYTES for each core.

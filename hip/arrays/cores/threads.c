@@ -106,3 +106,17 @@ void array_thread_borrow(void (*function)(void *context), void *context)
     function(context);
     fesetenv(&before);
 }
+
+// The x87's state takes a tenth of a short launch's time to save and to load.
+void array_thread_borrow_briefly(void (*function)(void *context), void *context)
+{
+#ifdef __x86_64__
+    enum { DEFAULT_MXCSR = 0x1f80 };
+    const unsigned before = __builtin_ia32_stmxcsr();
+    __builtin_ia32_ldmxcsr(DEFAULT_MXCSR);
+    function(context);
+    __builtin_ia32_ldmxcsr(before);
+#else
+    array_thread_borrow(function, context);
+#endif
+}

@@ -15,6 +15,8 @@ bool array_thread_start(pthread_t *thread, void (*function)(void *context), void
 bool array_thread_can_be_borrowed(void);
 // Calls the function on that thread, which still gets its signals, and keeps its rounding and flags of floats.
 void array_thread_borrow(void (*function)(void *context), void *context);
+// The same on any thread, for a function that runs no job of the cores and uses no long double.
+void array_thread_borrow_briefly(void (*function)(void *context), void *context);
 
 uint64_t array_clock_ns(void);
 

@@ -119,6 +119,7 @@ static void close_modules(struct array_devices *d, struct array_modules **at)
         if (gpu_module_is_open(&m->of[gpu].image.module)) (void)array_places_select(&d->places, gpu);
         launcher_image_close(&m->of[gpu].image);
     }
+    for (uint32_t k = 0; k < DEVICES_REACHES; k++) free(m->reaches[k]);
     m->code->modules = NULL;
     array_code_release(m->code);
     free(m);
@@ -367,23 +368,30 @@ static bool make_room_for_transfer(struct array_places *p, const struct array_op
     return array_places_select(p, gpu) && array_places_fit(p, &demand) && array_places_make_room(p, &demand);
 }
 
+static uint8_t *address_of(const struct array_operation *op, uint32_t operand, uint32_t gpu)
+{
+    return op->operands[operand].array->record->copies[gpu].bytes + op->operands[operand].number;
+}
+
 // A fill happens on a GPU that has the bytes, and a copy on one that has its source. False: it can't.
 static bool transfer_on_gpu(struct array_devices *d, const struct array_operation *op, struct kernel_range part,
                             uint32_t gpu)
 {
     struct array_places *p = &d->places;
-    struct gpu_session *session = &p->gpus[gpu].session;
-    const struct array_operand *o = op->operands;
+    struct array_gpu *g = &p->gpus[gpu];
+    const uint64_t size = part.end - part.begin;
     if (!make_room_for_transfer(p, op, part, gpu)) return false;
+    struct gpu_stream *stream = array_gpu_begin_work(g, ARRAY_GPU_MAIN);
+    for (uint32_t i = 0; i < op->count; i++) array_gpu_claim(g, address_of(op, i, gpu) + part.begin, size, i == 0);
     // The source has gone home if its copy had to become sparse.
-    if (op->kind == ARRAY_COPY && array_places_bring(p, gpu, o[1].array, range_of(op, 1, part))) return false;
-    uint8_t *at = o->array->record->copies[gpu].bytes + o->number + part.begin;
+    const bool has_source =
+        op->kind == ARRAY_FILL || !array_places_bring(p, gpu, op->operands[1].array, range_of(op, 1, part));
     if (op->kind == ARRAY_FILL)
-        gpu_stream_fill(session->streams, at, op->byte, part.end - part.begin);
-    else
-        gpu_stream_copy(session->streams, at, o[1].array->record->copies[gpu].bytes + o[1].number + part.begin,
-                        part.end - part.begin);
-    return !session->device.error;
+        gpu_stream_fill(stream, address_of(op, 0, gpu) + part.begin, op->byte, size);
+    else if (has_source)
+        gpu_stream_copy(stream, address_of(op, 0, gpu) + part.begin, address_of(op, 1, gpu) + part.begin, size);
+    array_gpu_end_work(g);
+    return has_source && !g->session.device.error;
 }
 
 static bool changes_nothing(const struct array_operation *op)
@@ -462,32 +470,52 @@ static bool queue_read(struct array_devices *d, const struct array_operation *op
     const bool is_pinned = devices_is_pinned(d, op, gpu);
     const struct mycel_array *a = op->operands->array;
     const struct kernel_range all = range_of(op, 0, (struct kernel_range){0, op->size});
-    // The home keeps the bytes of an awaited read, unless a few of them would cost a second wait.
-    const bool saves_wait =
-        op->size <= ARRAY_PIECE && array_gpu_has_flight(&p->gpus[gpu]) && !array_places_are_home(p, a, all, false);
-    if (!op->size || (op->awaited == op->serial && !is_pinned && !saves_wait)) return false;
+    // The home keeps the bytes of an awaited read, unless they are so few that the way there would cost more.
+    const bool is_quick = op->size <= ARRAY_PIECE && !array_places_are_home(p, a, all, false);
+    if (!op->size || (op->awaited == op->serial && !is_pinned && !is_quick)) return false;
+    const struct array_gpu_copy *copy = a->record ? &a->record->copies[gpu] : NULL;
+    const place_set useful = place_bit(gpu) | (place_set)(copy && copy->bytes && !copy->turns) << PLACE_BLANK;
     for (struct kernel_range left = all; left.begin < left.end; left.begin = array_places_first(a, left).end)
-        if (!(array_places_first(a, left).places >> gpu & 1)) return false;
-    if (!array_gpu_queue_read(&p->gpus[gpu], op, &a->record->copies[gpu], is_pinned)) return false;
+        if (!(array_places_first(a, left).places & useful)) return false;
+    if (!array_gpu_queue_read(&p->gpus[gpu], op, copy, is_pinned)) return false;
     count_traffic(p, op->size);
     return true;
 }
 
-// The caller may change its bytes once this returns. So a pinned write waits, which only a large one is worth.
-static bool queue_write(struct array_devices *d, const struct array_operation *op, uint32_t gpu)
+// The operation's own bytes need no cores, which catch the faults in a caller's.
+static bool write_at_home(struct array_devices *d, const struct array_operation *op)
 {
-    struct array_places *p = &d->places;
-    struct gpu_stream *stream = p->gpus[gpu].session.streams;
     const struct kernel_range all = {0, op->size}, written = range_of(op, 0, all);
     struct mycel_array *to = op->operands->array;
     struct array_outcome out;
-    if (!make_room_for_transfer(p, op, all, gpu)) return false;
-    const bool is_direct = op->size >= ARRAY_GPU_STAGED && devices_is_pinned(d, op, gpu);
+    if (op->data != op->room) return !transfer_at_home(d, op, all, &out);
+    if (array_places_note_write(&d->places, PLACE_HOME, to, written)) return false;
+    memcpy(to->memory.bytes + written.begin, op->data, op->size);
+    return true;
+}
+
+// A caller that waits for this may then change its bytes, so only another one's are read in place.
+static bool queue_write(struct array_devices *d, const struct array_operation *op, uint32_t gpu)
+{
+    struct array_places *p = &d->places;
+    struct array_gpu *g = &p->gpus[gpu];
+    const struct kernel_range all = {0, op->size};
+    const bool is_direct = op->awaited != op->serial && devices_is_pinned(d, op, gpu);
+    struct mycel_array *to = op->operands->array;
     if (!is_direct && array_places_is_unified(p, to)) return false;
-    if (!is_direct) return !transfer_at_home(d, op, all, &out) && !devices_upload(d, gpu, to, written);
-    gpu_stream_upload_pinned(stream, to->record->copies[gpu].bytes + written.begin, op->data, op->size);
-    count_traffic(p, op->size);
-    return gpu_stream_wait(stream) && !array_places_note_write(p, gpu, to, written);
+    if ((!is_direct && !write_at_home(d, op)) || !make_room_for_transfer(p, op, all, gpu)) return false;
+    const bool overlaps = is_direct && op->size >= ARRAY_GPU_OVERLAPPED;
+    struct gpu_stream *stream = array_gpu_begin_work(g, overlaps ? ARRAY_GPU_UPLOADS : ARRAY_GPU_MAIN);
+    array_gpu_claim(g, address_of(op, 0, gpu), op->size, true);
+    if (is_direct) array_gpu_claim(g, op->data, op->size, false);
+    const int err = is_direct ? array_places_note_write(p, gpu, to, range_of(op, 0, all))
+                              : devices_upload(d, gpu, to, range_of(op, 0, all));
+    if (is_direct && !err) {
+        gpu_stream_upload_pinned(stream, address_of(op, 0, gpu), op->data, op->size);
+        count_traffic(p, op->size);
+    }
+    array_gpu_end_work(g);
+    return !err;
 }
 
 // While all arrays fit the GPU, the bytes go there at once. Any failure is left to array_devices_run.

@@ -80,6 +80,8 @@ bool array_devices_queue(struct array_devices *d, const struct array_operation *
 void array_devices_settle(struct array_devices *d, struct array_gpu_failure *failure);
 bool array_devices_are_one_gpu(const struct array_devices *d);  // by the plan. Any thread
 bool array_devices_are_gpus(const struct array_devices *d);     // the same for any number, without the cores
+// Another GPU than the plan's first has written some of its bytes last. Any thread.
+bool array_devices_have_spread(struct array_devices *d, const struct mycel_array *a);
 // Stored pointers may lead to the array. `is_blank`: it has zeros, and all writes will be operations.
 void array_devices_admit(struct array_devices *d, struct mycel_array *a, bool is_blank);
 // Makes the home of these bytes current; it must be writable. False: they are lost.

@@ -40,6 +40,17 @@ bool array_devices_unify(struct array_devices *d, struct mycel_array *a)
     return is_unified;
 }
 
+bool array_devices_have_spread(struct array_devices *d, const struct mycel_array *a)
+{
+    struct kernel_range left = {0, a->memory.size};
+    pthread_mutex_lock(&d->lock);
+    const place_set near = place_bit(d->spread.plan.holders[0]) | place_bit(PLACE_HOME);
+    while (left.begin < left.end && array_places_first(a, left).places & near)
+        left.begin = array_places_first(a, left).end;
+    pthread_mutex_unlock(&d->lock);
+    return left.begin < left.end;
+}
+
 // ---- pinned pages ----
 
 struct array_pin {
@@ -73,7 +84,8 @@ void array_devices_unpin(struct array_devices *d, void *pages)
     while ((*at)->pages != pages) at = &(*at)->next;
     struct array_pin *pin = *at;
     struct gpu_session *session = &d->places.gpus[pin->gpu].session;
-    if (gpu_device_select(&session->device) && gpu_stream_wait(session->streams)) gpu_unpin(&session->device, pages);
+    if (gpu_device_select(&session->device)) array_gpu_join_streams(&d->places.gpus[pin->gpu]);
+    if (gpu_stream_wait(session->streams)) gpu_unpin(&session->device, pages);
     *at = pin->next;
     pthread_mutex_unlock(&d->lock);
     free(pin);

@@ -83,6 +83,7 @@ static struct array_gpu_module *module_of(struct array_devices *d, struct mycel_
     if (!code->modules && (code->modules = calloc(1, sizeof *code->modules))) {
         code->users++;
         code->modules->code = code;
+        code->modules->numbers = kernel_reach_numbers(&code->bundle);
         code->modules->next = d->modules;
         d->modules = code->modules;
     }
@@ -408,6 +409,7 @@ int devices_launch(struct array_devices *d, const struct array_operation *op, ui
     if (!reason && op->flags & MYCEL_CALL_STORED_POINTERS && !admit_all(d))
         reason = "it follows stored pointers, and the arrays lie on several holders";
     array_launch_describe(op, &d->launch);
+    d->merges_totals = false;
     int err = cut_launch(d, op, first, count, &reason);
     if (err) return err;
     const bool is_on_cores = d->share_count == 1 && !d->shares->gpu;
@@ -434,6 +436,20 @@ int devices_launch(struct array_devices *d, const struct array_operation *op, ui
     return err;
 }
 
+static bool queue_share(struct array_devices *d, struct array_gpu_share *s)
+{
+    const uint32_t gpu = devices_place_of(d, s);
+    (void)array_gpu_begin_work(s->gpu, ARRAY_GPU_MAIN);
+    for (const struct array_access *a = d->accesses; a < d->accesses + d->access_count; a++)
+        array_gpu_claim(s->gpu, a->array->record->copies[gpu].bytes + a->range.begin, a->range.end - a->range.begin,
+                        a->writes);
+    const bool has_bytes = !bring_accesses(d, UINT32_MAX) && !note_writes(d, false);
+    if (d->places.count > 1) (void)gpu_device_select(&s->gpu->session.device);  // bytes may have come from another GPU
+    if (has_bytes) array_gpu_queue(s);
+    array_gpu_end_work(s->gpu);
+    return has_bytes;
+}
+
 // Any failure before the launch itself is left to devices_launch.
 bool devices_queue_launch(struct array_devices *d, const struct array_operation *op)
 {
@@ -444,12 +460,11 @@ bool devices_queue_launch(struct array_devices *d, const struct array_operation 
     if (!is_loaded || has_results || op->flags & ARRAY_CORES_ONLY || reason_for_cores(d, op)) return false;
     array_launch_describe(op, &d->launch);
     if (!spread_fits(&d->spread, &d->spread.plan, devices_pool_load(d, op))) return false;
+    d->merges_totals = devices_can_merge_on(&d->places.gpus[d->spread.plan.holders[0]], op);
     if (!devices_cut(d, op, &d->spread.plan, op->first_block, op->blocks) || is_trial_due(d, op)) return false;
     if (check_share(d, s) != PREPARED || allocate_share(d, s) != PREPARED || !array_gpu_can_queue(s)) return false;
-    if (bring_accesses(d, UINT32_MAX) || note_writes(d, false)) return false;
     warn_of_order(d, op);
-    (void)gpu_device_select(&s->gpu->session.device);  // bytes may have come from another GPU
-    array_gpu_queue(s);
+    if (!queue_share(d, s)) return false;
     d->launches++;
     review_plan(d, s->took_ns);
     return true;

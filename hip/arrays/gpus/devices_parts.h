@@ -8,10 +8,22 @@
 #include "hip/arrays/gpus/places.h"
 #include "sched/spread.h"
 
+enum { DEVICES_REACHES = 4 };
+
+// A kernel's reach (hip/user/formats/reach.h) for some blocks. Finding it takes longer than the driver's launch.
+struct array_known_reach {
+    struct kernel_call call;  // without the numbers that can't change it
+    uint32_t blocks;
+    struct kernel_ranges ranges[];  // those that each parameter reads, and then those that each one writes
+};
+
 // A kernel's images on the GPUs. It keeps the kernel alive.
 struct array_modules {
     struct array_modules *next;
     struct mycel_code *code;
+    uint32_t numbers;                                    // as kernel_reach_numbers
+    struct array_known_reach *reaches[DEVICES_REACHES];  // each may be NULL
+    uint32_t reach_count;                                // that it has had
     struct array_gpu_module of[ARRAY_GPUS_MAX];
 };
 
@@ -36,6 +48,8 @@ struct array_devices {
     size_t access_count, access_room;
     uint64_t setup_ns;  // of the running launch: for loading its kernel, the search for races, and its tally list
     struct writer totals;
+    bool merges_totals;                          // as a share's
+    const struct kernel_ranges *read, *written;  // by parameter, of the share that is being cut
     struct kernel_reach reach;
 };
 
@@ -80,6 +94,7 @@ bool devices_writes_are_apart(const struct array_devices *d);
 bool devices_reset_totals(struct array_devices *d);
 // It may use an array into which a launch in flight has yet to merge its totals.
 bool devices_needs_totals(const struct array_gpu *g, const struct array_operation *op);
+bool devices_can_merge_on(struct array_gpu *g, const struct array_operation *op);  // its totals; it is selected
 // After settling a flight that had so many reads: merges the totals of those launches that haven't failed.
 void devices_merge_flight(struct array_devices *d, const struct array_gpu *g, uint32_t count,
                           struct array_gpu_failure *failure);

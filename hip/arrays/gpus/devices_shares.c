@@ -1,5 +1,6 @@
 // Shares of a launch (devices.h): each one's blocks and place, and the bytes and arrays that it reaches.
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "hip/arrays/gpus/devices_parts.h"
@@ -50,7 +51,7 @@ static bool add_ranges(struct array_devices *d, struct array_gpu_share *s, struc
                        bool writes)
 {
     const struct array_operand *o = &s->op->operands[operand];
-    const struct kernel_ranges *all = writes ? &d->reach.written[operand] : &d->reach.read[operand];
+    const struct kernel_ranges *all = writes ? &d->written[operand] : &d->read[operand];
     const uint8_t use = s->op->code->uses[operand].flags;
     const bool may_read = use & KERNEL_USE_READS || !(s->op->flags & MYCEL_CALL_PROGRAM);
     const uint64_t size = o->array->memory.size;
@@ -70,7 +71,7 @@ static bool add_operand(struct array_devices *d, struct array_gpu_share *s, uint
     const struct array_operand *o = &s->op->operands[operand];
     const struct kernel_parameter *p = &s->op->code->bundle.signature.parameters[operand];
     if (!o->array || !o->array->memory.size) {
-        s->nulls |= (uint32_t)(d->reach.read[operand].count || d->reach.written[operand].count) << operand;
+        s->nulls |= (uint32_t)(d->read[operand].count || d->written[operand].count) << operand;
         return true;
     }
     struct array_reached *r = reach_array(s, o->array);
@@ -98,11 +99,49 @@ static bool add_all_arrays(struct array_devices *d, struct array_gpu_share *s)
     return true;
 }
 
+static bool add_target(struct array_devices *d, struct array_gpu_share *s, uint32_t operand)
+{
+    struct mycel_array *a = s->op->operands[operand].target;
+    const struct array_access access = {a, array_target_range(s->op, operand), devices_place_of(d, s), true};
+    return reach_array(s, a) && add_access(d, access);
+}
+
+static void keep_reach(struct array_modules *m, const struct kernel_reach *reach, const struct kernel_call *call,
+                       uint32_t blocks)
+{
+    const size_t count = m->code->bundle.signature.count, size = count * sizeof *reach->read;
+    struct array_known_reach **known = &m->reaches[m->reach_count++ % DEVICES_REACHES];
+    if (!*known && !(*known = malloc(sizeof **known + 2 * size))) return;
+    (*known)->call = *call;
+    (*known)->blocks = blocks;
+    memcpy((*known)->ranges, reach->read, size);
+    memcpy((*known)->ranges + count, reach->written, size);
+}
+
+// Sets `read` and `written`.
+static void find_reach(struct array_devices *d, const struct array_operation *op, uint32_t first, uint32_t blocks)
+{
+    static const uint64_t nowhere[KERNEL_PARAMETERS_MAX];
+    struct kernel_call call = kernel_call_of(&d->launch, first, nowhere);
+    struct array_modules *m = op->code->modules;
+    for (uint32_t i = 0; m && i < op->count; i++)
+        if (!(m->numbers >> i & 1)) call.values[i] = 0;
+    for (uint32_t k = 0; m && k < DEVICES_REACHES; k++) {
+        const struct array_known_reach *known = m->reaches[k];
+        if (!known || known->blocks != blocks || memcmp(&known->call, &call, sizeof call) != 0) continue;
+        d->read = known->ranges;
+        d->written = known->ranges + op->count;
+        return;
+    }
+    kernel_reach_find(&d->reach, &op->code->bundle, &call, blocks);
+    d->read = d->reach.read;
+    d->written = d->reach.written;
+    if (m) keep_reach(m, &d->reach, &call, blocks);
+}
+
 static bool add_share(struct array_devices *d, const struct array_operation *op, uint32_t place, uint32_t first,
                       uint32_t count)
 {
-    static const uint64_t nowhere[KERNEL_PARAMETERS_MAX];
-    const struct kernel_call call = kernel_call_of(&d->launch, first, nowhere);
     struct array_gpu_share *s = &d->shares[d->share_count++];
     s->gpu = place == PLACE_HOME ? NULL : &d->places.gpus[place];
     s->op = op;
@@ -112,9 +151,12 @@ static bool add_share(struct array_devices *d, const struct array_operation *op,
     s->cores = array_engine_cores(d->order.engine);
     s->reached_count = s->nulls = 0;
     s->failure.err = MYCEL_OK;
-    kernel_reach_find(&d->reach, &op->code->bundle, &call, count);
-    for (uint32_t i = 0; i < op->count; i++)
+    s->merges_totals = d->merges_totals;
+    find_reach(d, op, first, count);
+    for (uint32_t i = 0; i < op->count; i++) {
         if (op->operands[i].kind == MYCEL_VALUE_ARRAY && !add_operand(d, s, i)) return false;
+        if (op->operands[i].target && s->merges_totals && !add_target(d, s, i)) return false;
+    }
     return !s->gpu || !(op->flags & MYCEL_CALL_STORED_POINTERS) || add_all_arrays(d, s);
 }
 

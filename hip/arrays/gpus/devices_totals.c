@@ -1,5 +1,6 @@
-// Totals that have targets (devices.h). The host rounds them, and merges them into their arrays at home. So a launch in
-// flight leaves that to the settling, and until then only further totals may go to those arrays.
+// Totals that have targets (devices.h). A GPU with helper kernels merges the sums of floats of a launch in flight. The
+// host merges all others into their arrays at home. A launch in flight leaves that to the settling, and until then only
+// further totals may go to those arrays.
 #include <stdlib.h>
 
 #include "hip/arrays/common/totals.h"
@@ -27,13 +28,26 @@ static bool has_target(const struct array_operation *op, const struct mycel_arra
 
 bool devices_needs_totals(const struct array_gpu *g, const struct array_operation *op)
 {
+    if (!g->flight.has_unmerged_totals) return false;
     for (const struct array_gpu_read *r = g->reads; r < g->reads + g->flight.read_count; r++) {
-        if (!r->op->has_targets) continue;
+        if (!r->op->has_targets || r->is_merged) continue;
         if (op->flags & MYCEL_CALL_STORED_POINTERS) return true;
         for (uint32_t i = 0; i < op->count; i++)
             if (has_target(r->op, op->operands[i].array)) return true;
     }
     return false;
+}
+
+// It mustn't overtake the totals that the host has yet to merge.
+bool devices_can_merge_on(struct array_gpu *g, const struct array_operation *op)
+{
+    if (!op->has_targets || g->flight.has_unmerged_totals) return false;
+    for (uint32_t i = 0; i < op->count; i++) {
+        const struct array_operand *o = &op->operands[i];
+        const uint32_t size = kernel_types[op->code->bundle.signature.parameters[i].type].size;
+        if (o->target && (o->kind != MYCEL_VALUE_FSUM || (o->target->address + o->target_offset) % size)) return false;
+    }
+    return array_gpu_open_helpers(g);
 }
 
 // The `launch` describes the operation.
@@ -66,7 +80,7 @@ void devices_merge_flight(struct array_devices *d, const struct array_gpu *g, ui
 {
     for (const struct array_gpu_read *r = g->reads; r < g->reads + count; r++) {
         if (failure->err && r->op->serial >= failure->op->serial) return;
-        if (!r->op->has_targets) continue;
+        if (!r->op->has_targets || r->is_merged) continue;
         const uint8_t *scratch = (const uint8_t *)g->read_stage + r->offset;
         array_launch_describe(r->op, &d->launch);
         const bool has_memory = devices_reset_totals(d);

@@ -5,17 +5,30 @@
 #include <sys/param.h>
 
 #include "core/holder_capacity.h"
+#include "core/system_root.h"
+#include "hip/user/device/address_table.h"
+#include "sched/rest.h"
+
+enum { ZONES_SIZE = KERNEL_ZONES * sizeof(uint64_t) };
+
+// By the same rule as for lending it.
+static bool drives_display(const struct gpu_device *device)
+{
+    struct rest_facts facts = {0};
+    rest_facts_read(&facts, system_root());
+    return device->has_watchdog || rest_draws(&facts, device->facts.pci);
+}
 
 bool array_gpu_select(struct array_gpu *g, char why[LAUNCHER_WHY_SIZE])
 {
-    char device[sizeof g->name + sizeof LAUNCHER_SHORT];  // one's own GPU may drive a screen
     if (!g->gaps && !(g->gaps = malloc((size_t)2 * ARRAY_GPU_CHECKED * ARRAY_FORGIVEN))) {
         snprintf(why, LAUNCHER_WHY_SIZE, "can't be opened: out of memory");
         return false;
     }
     if (!gpu_device_is_open(&g->session.device)) {
-        snprintf(device, sizeof device, "%s%s", g->name, g->is_lent ? "" : LAUNCHER_SHORT);
-        if (!gpu_session_open(&g->session, device, g->pci, why)) return false;
+        if (!gpu_session_open(&g->session, g->name, g->pci, why)) return false;
+        g->session.short_launches = !g->is_lent;
+        g->is_sliced = g->is_lent || drives_display(&g->session.device);
         gpu_pool_find_granule(&g->session.pool);
         g->session.streams->stage.least = ARRAY_GPU_STAGED;
         g->session.streams->poll_us = g->is_lent ? 0 : ARRAY_GPU_POLL_US;
@@ -24,17 +37,31 @@ bool array_gpu_select(struct array_gpu *g, char why[LAUNCHER_WHY_SIZE])
     return gpu_device_select(&g->session.device) || gpu_session_fail(&g->session, "has failed", why);
 }
 
+static void free_scratch(struct array_gpu *g)
+{
+    const uint64_t front = g->zones ? ZONES_SIZE : 0;
+    if (g->scratch.at)
+        gpu_pool_free(&g->session.pool, (struct gpu_block){g->scratch.at - front, g->scratch.size + front});
+    g->scratch = (struct gpu_block){0};
+}
+
 void array_gpu_close(struct array_gpu *g)
 {
-    if (gpu_device_is_open(&g->session.device) && gpu_device_select(&g->session.device)) {
-        gpu_pool_free(&g->session.pool, g->scratch);
+    struct gpu_device *device = &g->session.device;
+    if (gpu_device_is_open(device) && gpu_device_select(device)) {
+        free_scratch(g);
         array_gpu_free_sums(g);
         array_gpu_close_blas(g);
-        gpu_pinned_free(&g->session.device, g->read_stage);
-        for (uint32_t k = 0; k <= ARRAY_GPU_NOTES; k++) gpu_event_close(&g->session.device, g->events[k]);
+        gpu_pinned_free(device, g->read_stage);
+        gpu_pinned_free(device, g->helpers.marks);
+        for (uint32_t k = 0; k <= ARRAY_GPU_NOTES; k++) gpu_event_close(device, g->events[k]);
+        for (uint32_t k = 0; k < ARRAY_GPU_EVENTS; k++) gpu_event_close(device, g->overlap.events[k]);
+        for (uint32_t k = 0; k < 2; k++) gpu_event_close(device, g->slice_ends[k]);
     }
+    gpu_module_close(&g->helpers.module);
     gpu_session_close(&g->session);
     free(g->staged);
+    free(g->zones);
     free(g->gaps);
 }
 
@@ -209,9 +236,14 @@ bool array_gpu_unify(struct array_gpu *g, struct mycel_array *a, struct array_gp
 
 // ---- what launches need beside them ----
 
+static bool has_scratch(const struct array_gpu *g, struct array_gpu_room room)
+{
+    return room.scratch <= g->scratch.size && (g->zones || !room.has_zones);
+}
+
 bool array_gpu_has_room(const struct array_gpu *g, struct array_gpu_room room)
 {
-    return room.scratch <= g->scratch.size && room.sums <= g->sums.size;
+    return has_scratch(g, room) && room.sums <= g->sums.size;
 }
 
 void array_gpu_free_sums(struct array_gpu *g)
@@ -221,21 +253,25 @@ void array_gpu_free_sums(struct array_gpu *g)
     g->sums = (struct gpu_block){0};
 }
 
-static bool reserve_scratch(struct array_gpu *g, uint64_t size)
+// Once it has had zones, it keeps them.
+static bool reserve_scratch(struct array_gpu *g, struct array_gpu_room room)
 {
-    gpu_pool_free(&g->session.pool, g->scratch);
+    const uint64_t size = MAX(room.scratch, g->scratch.size), front = g->zones || room.has_zones ? ZONES_SIZE : 0;
+    free_scratch(g);
     free(g->staged);
+    free(g->zones);
     g->staged = malloc(2 * size);
+    g->zones = front ? calloc(2, front) : NULL;
     g->uploaded = g->staged ? g->staged + size : NULL;
     g->uploaded_size = 0;
-    g->scratch = g->staged ? gpu_pool_allocate(&g->session.pool, size) : (struct gpu_block){0};
-    if (!g->scratch.at) g->scratch.size = 0;
-    return g->scratch.at;
+    uint8_t *at = g->staged && (g->zones || !front) ? gpu_pool_allocate(&g->session.pool, front + size).at : NULL;
+    if (at) g->scratch = (struct gpu_block){at + front, size};
+    return at;
 }
 
 bool array_gpu_reserve(struct array_gpu *g, struct array_gpu_room room)
 {
-    if (room.scratch > g->scratch.size && !reserve_scratch(g, room.scratch)) return false;
+    if (!has_scratch(g, room) && !reserve_scratch(g, room)) return false;
     if (room.sums <= g->sums.size) return true;
     array_gpu_free_sums(g);
     if (!fits_beside_unified(g, room.sums)) return false;

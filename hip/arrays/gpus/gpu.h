@@ -21,11 +21,14 @@ enum {
     ARRAY_GPU_GAP = 1024,
     ARRAY_GPU_PATTERN = 0x5a,
     ARRAY_GPU_ALIGNMENT = 256,
-    ARRAY_GPU_NOTES = 512,       // of a flight
-    ARRAY_GPU_READS = 256,       // of a flight
-    ARRAY_GPU_STAGED = 4 << 20,  // bytes that go up, or come down, without a wait
-    ARRAY_GPU_POLL_US = 1000,    // of a wait for one's own GPU, before it sleeps
-    ARRAY_GPU_CHECKED = 32,      // copies whose gaps are checked with one wait
+    ARRAY_GPU_NOTES = 512,             // of a flight
+    ARRAY_GPU_READS = 256,             // of a flight
+    ARRAY_GPU_STAGED = 4 << 20,        // bytes that go up, or come down, without a wait
+    ARRAY_GPU_POLL_US = 10000,         // of a wait for one's own GPU, before it sleeps
+    ARRAY_GPU_CHECKED = 32,            // copies whose gaps are checked with one wait
+    ARRAY_GPU_OVERLAPPED = 256 << 10,  // bytes from which a pinned copy is worth the events between streams
+    ARRAY_GPU_EVENTS = 256,            // between streams, and ..
+    ARRAY_GPU_CLAIMS = 1024,           // .. the claims in front of them, until the streams are joined
 };
 
 // The operations in flight of which one may have done something.
@@ -40,6 +43,7 @@ struct array_gpu_read {
     const struct array_operation *op;
     uint64_t offset;
     bool is_direct;                          // its own memory is page-locked
+    bool is_merged;                          // by the GPU. Only a mark for each gap of its totals comes back
     uint64_t begins[KERNEL_PARAMETERS_MAX];  // of a launch's totals in its scratch
 };
 
@@ -50,6 +54,7 @@ struct array_gpu_flight {
     const char *null_name;            // of a parameter that may have been used, though it is null
     uint32_t note_count, read_count;
     uint64_t read_bytes;
+    bool has_unmerged_totals;
     double expected_us;
 };
 
@@ -63,6 +68,34 @@ struct array_gpu_note {
 // Bytes that a launch needs beside its arrays (gpu_operands.c).
 struct array_gpu_room {
     uint64_t scratch, sums;
+    bool has_zones;  // in front of the scratch (hip/user/device/address_table.h)
+};
+
+// By gpu_helpers.c.
+struct array_gpu_helpers {
+    bool was_tried;
+    struct gpu_module module;
+    struct gpu_function *check, *merge;
+    uint8_t *marks;  // pinned, for the gaps that are checked with one wait. NULL: the GPU has no helpers
+};
+
+enum array_gpu_stream { ARRAY_GPU_MAIN, ARRAY_GPU_UPLOADS, ARRAY_GPU_DOWNLOADS, ARRAY_GPU_STREAMS };
+
+// By gpu_overlap.c. Events are numbered from 1 on.
+struct array_gpu_overlap {
+    enum array_gpu_stream stream;  // of the operation that has begun
+    uint32_t credit;               // further operations of the main stream that make claims
+    bool has_unclaimed_work;
+    uint64_t queued;  // the main stream's count, when the last operation ended
+    uint32_t claim_count, event_count;
+    uint32_t last[ARRAY_GPU_STREAMS], followed[ARRAY_GPU_STREAMS][ARRAY_GPU_STREAMS];  // events of each stream
+    struct gpu_event *events[ARRAY_GPU_EVENTS];
+    struct array_gpu_claim {
+        uintptr_t begin, end;
+        uint32_t event;
+        uint8_t stream;
+        bool writes;
+    } claims[ARRAY_GPU_CLAIMS];
 };
 
 // It starts zeroed, but for the first four fields.
@@ -71,7 +104,9 @@ struct array_gpu {
     bool is_lent;                     // a launch that takes too long ends the process
     uint64_t memory;                  // all that it has; once it is open, what was free then
     struct gpu_session session;
-    uint64_t held, turn;  // the former: bytes of its copies and its sums
+    bool is_sliced;                        // others need it between time slices: it is lent, or drives a display
+    unsigned __int128 tried_links, links;  // a bit for each GPU from which it copies directly (places.c)
+    uint64_t held, turn;                   // the former: bytes of its copies and its sums
     uint32_t unified_count;
     struct gpu_block scratch, sums;
     struct gpu_blas *blas;  // NULL until a product asks for it, or if it isn't installed
@@ -79,12 +114,15 @@ struct array_gpu {
     bool has_sought_blas;
     uint8_t *staged, *uploaded;  // on the host, each as large as the scratch: its next bytes, and its last ones
     uint64_t uploaded_size, stamps;
-    uint8_t *gaps;  // room for those that are checked
+    uint64_t *zones;  // on the host: those that lie in front of the scratch, and room for the next. NULL: none do
+    uint8_t *gaps;    // room for those that the host checks
+    struct array_gpu_helpers helpers;
+    struct array_gpu_overlap overlap;
     struct array_gpu_flight flight;
     struct array_gpu_note notes[ARRAY_GPU_NOTES];
     struct array_gpu_read reads[ARRAY_GPU_READS];
     void *read_stage;
-    struct gpu_event *events[1 + ARRAY_GPU_NOTES];
+    struct gpu_event *events[1 + ARRAY_GPU_NOTES], *slice_ends[2];
     double clock_ms, measured_ms;  // the time of the first event; that of all timed launches
 };
 

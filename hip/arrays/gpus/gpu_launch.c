@@ -12,10 +12,11 @@
 
 enum {
     LENT_LAUNCH_S = 10,
-    FLIGHT_LAUNCHES = 256,
-    BRIEF_US = 50,  // of a launch that two events would delay notably
+    FLIGHT_LAUNCHES = 1024,  // as many as NVIDIA's driver queues
+    BRIEF_US = 50,           // of a launch that two events would delay notably
     BRIEF_UNTIMED = 15,
-    FLIGHT_US = 500000,  // for which a cancellation may wait
+    AMD_BLOCKS_MOST = 1 << 21,  // its grids have fewer than 2^32 threads
+    FLIGHT_US = 500000,         // for which a cancellation may wait. A whole program has none
 };
 
 static void add_blame(struct array_blame *b, const struct array_operation *op)
@@ -57,13 +58,13 @@ static void add_note(struct array_gpu *g, struct array_gpu_note note)
 void array_gpu_mark(struct array_gpu *g, const struct array_operation *op, double *ms)
 {
     array_gpu_note_operation(g, op);
+    array_gpu_join_streams(g);
     add_note(g, (struct array_gpu_note){.ms = ms});
 }
 
-// After a wait.
-static void read_notes(struct array_gpu *g)
+// Reads the first ones, whose events the GPU has passed.
+static void read_notes(struct array_gpu *g, uint32_t count)
 {
-    const uint32_t count = g->flight.note_count;
     for (uint32_t k = 0; k < count; k++) {
         const struct array_gpu_note *n = &g->notes[k];
         const float ms = gpu_event_elapsed_ms(&g->session.device, g->events[k], g->events[k + 1]);
@@ -73,13 +74,16 @@ static void read_notes(struct array_gpu *g)
         launcher_window_update(&n->module->image.window, n->blocks, (uint64_t)(1000 * ms));
         n->module->block_us = 1000.0 * ms / n->blocks;
         n->module->is_timed = false;
-        n->module->untimed = 1000 * ms < BRIEF_US ? BRIEF_UNTIMED : 0;
+        n->module->untimed = !g->is_sliced || 1000 * ms < BRIEF_US ? BRIEF_UNTIMED : 0;
         g->measured_ms += ms;
     }
-    struct gpu_event *last = g->events[count];
-    g->events[count] = g->events[0];
-    g->events[0] = last;
-    g->flight.note_count = 0;
+    g->flight.note_count -= count;
+    for (uint32_t k = 0; k <= g->flight.note_count; k++) {
+        struct gpu_event *unread = g->events[count + k];
+        g->events[count + k] = g->events[k];
+        g->events[k] = unread;
+    }
+    memmove(g->notes, g->notes + count, g->flight.note_count * sizeof *g->notes);
 }
 
 // ---- reads ----
@@ -91,23 +95,41 @@ static bool has_read_room(struct array_gpu *g, uint64_t size)
     return !size || g->read_stage;
 }
 
-static void add_read(struct array_gpu *g, struct array_gpu_read read, const uint8_t *from, uint64_t size)
+// Returns the place for its bytes.
+static uint8_t *add_read(struct array_gpu *g, struct array_gpu_read read, uint64_t size)
 {
     struct array_gpu_flight *f = &g->flight;
     read.offset = f->read_bytes;
-    gpu_stream_download(g->session.streams, read.is_direct ? read.op->data : (uint8_t *)g->read_stage + read.offset,
-                        from, size);
     g->reads[f->read_count++] = read;
-    if (!read.is_direct) f->read_bytes += size;
+    if (read.is_direct) return read.op->data;
+    f->read_bytes += size;
+    return (uint8_t *)g->read_stage + read.offset;
 }
 
-// A direct read would overtake the staged ones, which may have the same destination.
+// A direct read would overtake such a one.
+static bool meets_staged_read(const struct array_gpu *g, const struct array_operation *op)
+{
+    const uintptr_t begin = (uintptr_t)op->data;
+    for (const struct array_gpu_read *r = g->reads; r < g->reads + g->flight.read_count; r++) {
+        const uintptr_t other = (uintptr_t)r->op->data;
+        if (r->op->kind == ARRAY_READ && !r->is_direct && other < begin + op->size && begin < other + r->op->size)
+            return true;
+    }
+    return false;
+}
+
 bool array_gpu_queue_read(struct array_gpu *g, const struct array_operation *op, const struct array_gpu_copy *copy,
                           bool is_pinned)
 {
-    const struct array_gpu_read read = {op, .is_direct = is_pinned && !g->flight.read_bytes};
+    const struct array_gpu_read read = {op, .is_direct = is_pinned && !meets_staged_read(g, op)};
+    const uint8_t *from = copy->bytes + op->operands->number;
     if (!has_read_room(g, read.is_direct ? 0 : op->size)) return false;
-    add_read(g, read, copy->bytes + op->operands->number, op->size);
+    const bool overlaps = read.is_direct && op->size >= ARRAY_GPU_OVERLAPPED;
+    struct gpu_stream *stream = array_gpu_begin_work(g, overlaps ? ARRAY_GPU_DOWNLOADS : ARRAY_GPU_MAIN);
+    array_gpu_claim(g, from, op->size, false);
+    if (read.is_direct) array_gpu_claim(g, op->data, op->size, true);
+    gpu_stream_download(stream, add_read(g, read, op->size), from, op->size);
+    array_gpu_end_work(g);
     array_gpu_note_operation(g, op);
     return true;
 }
@@ -158,38 +180,71 @@ static uint32_t written_operand(const struct array_operation *op, const struct m
     return UINT32_MAX;
 }
 
+// Waits, and returns a mark for each gap, which is 1 if it has lost its pattern. NULL: the GPU has failed.
+static const uint8_t *mark_gaps(struct array_gpu *g, const struct array_gpu_gap *gaps, uint32_t count,
+                                uint8_t own_marks[2 * ARRAY_GPU_CHECKED])
+{
+    const bool has_helpers = count && array_gpu_open_helpers(g);
+    if (has_helpers) array_gpu_check_gaps(g, gaps, count, g->helpers.marks);
+    for (uint32_t k = 0; k < count && !has_helpers; k++)
+        gpu_stream_download(g->session.streams, g->gaps + (size_t)k * ARRAY_FORGIVEN, gaps[k].at, gaps[k].size);
+    if (!gpu_stream_wait(g->session.streams)) return NULL;
+    for (uint32_t k = 0; k < count && !has_helpers; k++)
+        own_marks[k] = !is_intact(g->gaps + (size_t)k * ARRAY_FORGIVEN, gaps[k].size, (uint8_t)gaps[k].pattern);
+    return has_helpers ? g->helpers.marks : own_marks;
+}
+
 // Checks some of the copies whose gaps may have been written. It waits once, also if there are none.
 static void check_suspects(struct array_gpu *g, struct array_gpu_failure *failure)
 {
     struct array_gpu_copy *copies[ARRAY_GPU_CHECKED];
+    struct array_gpu_gap gaps[2 * ARRAY_GPU_CHECKED];
+    uint8_t own_marks[2 * ARRAY_GPU_CHECKED];
     uint32_t count = 0;
     for (; g->flight.suspects && count < ARRAY_GPU_CHECKED; g->flight.suspects = g->flight.suspects->next_suspect)
         copies[count++] = g->flight.suspects;
-    for (uint32_t k = 0; k < 2 * count; k++)
-        gpu_stream_download(g->session.streams, g->gaps + (size_t)k * ARRAY_FORGIVEN,
-                            array_gpu_gap(copies[k / 2], k % 2), array_gpu_gap_size(copies[k / 2]->array));
-    if (!gpu_stream_wait(g->session.streams)) return;
     for (uint32_t k = 0; k < 2 * count; k++) {
         const struct array_gpu_copy *copy = copies[k / 2];
-        if (is_intact(g->gaps + (size_t)k * ARRAY_FORGIVEN, array_gpu_gap_size(copy->array), copy->pattern)) continue;
+        gaps[k] = (struct array_gpu_gap){array_gpu_gap(copy, k % 2), (uint32_t)array_gpu_gap_size(copy->array),
+                                         copy->pattern};
+    }
+    const uint8_t *marks = mark_gaps(g, gaps, 2 * count, own_marks);
+    if (!marks) return;
+    for (uint32_t k = 0; k < 2 * count; k++) {
+        const struct array_gpu_copy *copy = copies[k / 2];
+        if (!marks[k]) continue;
         fail_outside(failure, g, copy->writers, written_operand(copy->writers.first, copy->array), k % 2);
         array_gpu_fill_gaps(g, copy);
     }
     for (uint32_t k = 0; k < count; k++) copies[k]->writers = (struct array_blame){0};
 }
 
-static void check_totals(const struct array_gpu *g, const struct array_gpu_read *r, const uint8_t *scratch,
-                         struct array_gpu_failure *failure)
+// Lists the gap behind each total of a scratch, and then the one in front. Returns their number.
+static uint32_t list_gaps_of_totals(const struct array_gpu_read *r, const uint8_t *scratch,
+                                    struct array_gpu_gap gaps[2 * KERNEL_PARAMETERS_MAX])
 {
     struct kernel_launch launch;
+    uint32_t count = 0;
     array_launch_describe(r->op, &launch);
-    for (uint32_t k = 0; k < 2 * r->op->count; k++) {
-        if (r->op->operands[k / 2].kind < MYCEL_VALUE_SUM) continue;
-        const uint8_t *total = scratch + r->begins[k / 2];
-        const bool is_behind = k % 2 == 0;
-        const uint8_t *gap = is_behind ? total + kernel_buffer_size(&launch, k / 2, 0) : total - ARRAY_GPU_GAP;
-        if (!is_intact(gap, ARRAY_GPU_GAP, ARRAY_GPU_PATTERN))
-            fail_outside(failure, g, (struct array_blame){r->op, 1}, k / 2, is_behind);
+    for (uint32_t i = 0; i < r->op->count; i++) {
+        if (r->op->operands[i].kind < MYCEL_VALUE_SUM) continue;
+        const uint8_t *total = scratch + r->begins[i], *end = total + kernel_buffer_size(&launch, i, 0);
+        gaps[count++] = (struct array_gpu_gap){end, ARRAY_GPU_GAP, ARRAY_GPU_PATTERN};
+        gaps[count++] = (struct array_gpu_gap){total - ARRAY_GPU_GAP, ARRAY_GPU_GAP, ARRAY_GPU_PATTERN};
+    }
+    return count;
+}
+
+// `fetched`: the launch's scratch, or the marks of its gaps.
+static void check_totals(const struct array_gpu *g, const struct array_gpu_read *r, const uint8_t *fetched,
+                         struct array_gpu_failure *failure)
+{
+    struct array_gpu_gap gaps[2 * KERNEL_PARAMETERS_MAX];
+    const uint32_t count = list_gaps_of_totals(r, r->is_merged ? g->scratch.at : fetched, gaps);
+    for (uint32_t k = 0, operand = 0; k < count; operand += k++ % 2) {
+        while (r->op->operands[operand].kind < MYCEL_VALUE_SUM) operand++;
+        if (r->is_merged ? fetched[k] : !is_intact(gaps[k].at, ARRAY_GPU_GAP, ARRAY_GPU_PATTERN))
+            fail_outside(failure, g, (struct array_blame){r->op, 1}, operand, k % 2 == 0);
     }
 }
 
@@ -213,10 +268,13 @@ void array_gpu_settle(struct array_gpu *g, struct array_gpu_failure *failure)
     failure->err = MYCEL_OK;
     if (!array_gpu_has_flight(g)) return;
     // A GPU that has failed may have no copies any more.
-    if (gpu_device_select(&session->device) && g->flight.asserting.count)
+    const bool is_selected = gpu_device_select(&session->device);
+    array_gpu_join_streams(g);
+    if (is_selected && g->flight.asserting.count)
         gpu_stream_download(session->streams, &assertion, g->scratch.at, sizeof assertion);
     for (bool is_due = true; is_due && !session->device.error; is_due = g->flight.suspects) check_suspects(g, failure);
-    read_notes(g);
+    array_gpu_note_idle(g);
+    read_notes(g, g->flight.note_count);
     if (assertion) {
         snprintf(cause, sizeof cause, KERNEL_ASSERTED "%u", assertion);
         const bool is_alone = !failure->err;
@@ -239,16 +297,27 @@ static bool needs_zeros(const struct array_reached *r)
     return r->may_read_outside && r->array->memory.forgives && r->copy->pattern;
 }
 
+// The blocks that may run without a pause for others.
+static uint32_t window_of(const struct array_gpu_share *s)
+{
+    return s->gpu->is_sliced ? MAX(s->module->image.window.blocks, 1) : UINT32_MAX;
+}
+
 static uint32_t slice_of(const struct array_gpu_share *s)
 {
-    return MIN(MAX(s->module->image.window.blocks, 1), s->slice_most);
+    return MIN(MIN(window_of(s), s->slice_most), s->gpu->session.device.amd ? AMD_BLOCKS_MOST : INT32_MAX);
+}
+
+static uint64_t fetched_size(const struct array_gpu_share *s)
+{
+    return s->merges_totals ? roundup(2 * (uint64_t)s->op->count, sizeof(uint64_t)) : s->room.scratch;
 }
 
 bool array_gpu_can_queue(const struct array_gpu_share *s)
 {
     for (const struct array_reached *r = s->reached; r < s->reached + s->reached_count; r++)
         if (needs_zeros(r) && r->copy->writers.count) return false;
-    return s->count <= slice_of(s) && (!s->op->has_totals || has_read_room(s->gpu, s->room.scratch));
+    return s->count <= window_of(s) && (!s->op->has_totals || has_read_room(s->gpu, fetched_size(s)));
 }
 
 static struct kernel_call begin_launch(const struct array_gpu_share *s)
@@ -279,15 +348,13 @@ static struct kernel_call begin_launch(const struct array_gpu_share *s)
     return call;
 }
 
-// Only one launch of a kernel is timed in each flight, since events take the GPU some time, too.
-static void queue_slice(const struct array_gpu_share *s, struct kernel_call *call, bool wants_time)
+static void queue_slice(const struct array_gpu_share *s, struct kernel_call *call, bool times)
 {
     if (array_gpu_multiply(s, call)) {
         call->first_block = s->count;
         return;
     }
     const uint32_t blocks = MIN(s->first + s->count - call->first_block, slice_of(s));
-    const bool times = wants_time && !s->module->is_timed;
     s->module->is_timed |= times;
     if (times) add_note(s->gpu, (struct array_gpu_note){0});
     launcher_image_launch(&s->gpu->session, &s->module->image, 0, *call, blocks);
@@ -297,22 +364,77 @@ static void queue_slice(const struct array_gpu_share *s, struct kernel_call *cal
 
 static struct array_gpu_read read_of_totals(const struct array_gpu_share *s)
 {
-    struct array_gpu_read read = {.op = s->op};
+    struct array_gpu_read read = {.op = s->op, .is_merged = s->merges_totals};
     memcpy(read.begins, s->begins, sizeof read.begins);
     return read;
 }
 
+static void merge_totals(const struct array_gpu_share *s)
+{
+    for (uint32_t i = 0; i < s->op->count; i++) {
+        const struct array_operand *o = &s->op->operands[i];
+        const struct array_reached *r = s->reached;
+        if (!o->target) continue;
+        while (r->array != o->target) r++;
+        array_gpu_merge_sums(s->gpu, s->gpu->scratch.at + s->begins[i], r->copy->bytes + o->target_offset,
+                             (uint32_t)o->number, kernel_types[s->launch->arguments[i].type].size);
+    }
+}
+
+static void queue_totals(const struct array_gpu_share *s)
+{
+    struct array_gpu *g = s->gpu;
+    struct array_gpu_gap gaps[2 * KERNEL_PARAMETERS_MAX];
+    const struct array_gpu_read read = read_of_totals(s);
+    uint8_t *fetched = add_read(g, read, fetched_size(s));
+    if (s->merges_totals) {
+        merge_totals(s);
+        array_gpu_check_gaps(g, gaps, list_gaps_of_totals(&read, g->scratch.at, gaps), fetched);
+    } else {
+        gpu_stream_download(g->session.streams, fetched, g->scratch.at, s->room.scratch);
+        g->flight.has_unmerged_totals = true;
+    }
+}
+
+// Only one launch of a kernel is timed in each flight, since events take the GPU some time, too.
 void array_gpu_queue(struct array_gpu_share *s)
 {
     check(array_gpu_can_queue(s) && s->op->has_totals == s->op->has_targets);
     struct kernel_call call = begin_launch(s);
-    const bool is_brief = s->module->untimed && s->module->block_us * s->count < BRIEF_US;
-    s->module->untimed -= is_brief;
-    queue_slice(s, &call, !is_brief);
+    const bool is_brief = !s->gpu->is_sliced || s->module->block_us * s->count < BRIEF_US;
+    const bool is_untimed = s->module->untimed && is_brief;
+    s->module->untimed -= is_untimed;
+    while (call.first_block < s->first + s->count) queue_slice(s, &call, !is_untimed && !s->module->is_timed);
     array_gpu_end_sums(s);
-    if (s->op->has_totals) add_read(s->gpu, read_of_totals(s), s->gpu->scratch.at, s->room.scratch);
+    if (s->op->has_totals) queue_totals(s);
     s->took_ns = (uint64_t)(1000 * s->module->block_us * s->count);
-    s->gpu->flight.expected_us += s->module->block_us * s->count;
+    if (!(s->op->flags & MYCEL_CALL_PROGRAM)) s->gpu->flight.expected_us += s->module->block_us * s->count;
+}
+
+// Each slice is queued while the one before it runs, so the GPU never idles. The last one is left in flight, and the
+// result is its number of blocks.
+static uint32_t run_slices(const struct array_gpu_share *s, struct kernel_call *call)
+{
+    struct array_gpu *g = s->gpu;
+    struct gpu_device *device = &g->session.device;
+    const uint32_t end = s->first + s->count;
+    uint32_t running = 0;
+    for (uint32_t k = 0; call->first_block < end && !device->error && !array_cores_are_interrupted(s->cores); k++) {
+        const uint32_t first = call->first_block, earlier_notes = g->flight.note_count;
+        queue_slice(s, call, true);
+        if (call->first_block < end) {
+            if (!g->slice_ends[k % 2]) g->slice_ends[k % 2] = gpu_event_open(device, GPU_EVENT_AWAITED);
+            gpu_event_record(g->session.streams, g->slice_ends[k % 2]);
+        }
+        if (running) {
+            gpu_event_wait(device, g->slice_ends[(k + 1) % 2]);
+            if (g->is_lent) alarm(LENT_LAUNCH_S);
+            read_notes(g, earlier_notes);
+            array_cores_count_gpu_blocks(s->cores, running);
+        }
+        running = call->first_block - first;
+    }
+    return running;
 }
 
 void array_gpu_run(struct array_gpu_share *s)
@@ -324,17 +446,13 @@ void array_gpu_run(struct array_gpu_share *s)
     check(!array_gpu_has_flight(g));
     (void)gpu_device_select(&session->device);
     struct kernel_call call = begin_launch(s);
-    while (call.first_block < end && !session->device.error && !array_cores_are_interrupted(s->cores)) {
-        if (g->is_lent) alarm(LENT_LAUNCH_S);
-        const uint32_t first = call.first_block;
-        queue_slice(s, &call, true);
-        if (call.first_block < end && gpu_stream_wait(session->streams)) read_notes(g);
-        array_cores_count_gpu_blocks(s->cores, call.first_block - first);
-    }
+    if (g->is_lent) alarm(LENT_LAUNCH_S);
+    const uint32_t last_blocks = run_slices(s, &call);
     array_gpu_end_sums(s);
     if (s->op->has_totals) gpu_stream_download(session->streams, g->staged, g->scratch.at, s->room.scratch);
     array_gpu_settle(g, &s->failure);
     if (g->is_lent) alarm(0);
+    array_cores_count_gpu_blocks(s->cores, last_blocks);
     s->took_ns = (uint64_t)(1e6 * (g->measured_ms - measured_ms));
     const struct array_gpu_read totals = read_of_totals(s);
     if (!s->failure.err && s->op->has_totals) check_totals(g, &totals, g->staged, &s->failure);

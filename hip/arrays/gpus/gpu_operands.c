@@ -1,7 +1,11 @@
 // What a launch has on a GPU beside its arrays (gpu_launch.h):
 //
-//   the scratch   address table | gap | operand | gap | operand .. gap. These are totals, structs and constants
+//   the scratch   (zones) address table | gap | operand | gap | operand .. gap. These are totals, structs and constants
 //   the sums      locks | entries of arrays | entries of shared memory | pairs (hip/user/device/address_table.h)
+//
+// A GPU's running sums take memory for the worst case, and locks where the launch may store or read them, which lock-
+// free sums wouldn't notice. A table that fills up would have to fail in the middle of a launch, while a launch that is
+// known not to fit can take the cores.
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -129,7 +133,7 @@ void array_gpu_measure(struct array_gpu_share *s)
     const uint64_t of_block = s->module->shared_bytes * scale_of(s);
     const uint64_t of_slice = MIN(SHARED_SUMS_MOST, s->gpu->memory / SHARED_SUMS_PART);
     s->slice_most = of_block ? (uint32_t)MIN(MAX(of_slice / of_block, 1), s->count) : s->count;
-    s->room = (struct array_gpu_room){measure_scratch(s), 0};
+    s->room = (struct array_gpu_room){measure_scratch(s), 0, s->op->code->traits & KERNEL_TRAIT_TRANSLATES};
     if (!kernel_has_sums_on_gpus(s->op->code->traits)) return;
     s->room.sums = LOCKS_SIZE + s->slice_most * of_block;
     for (uint32_t k = 0; k < s->reached_count; k++) {
@@ -214,6 +218,34 @@ static void write_table(const struct array_gpu_share *s, struct kernel_table *ta
     table->shared_blocks = s->slice_most;
 }
 
+// Only an array that lies far from all other memory can have zones to itself.
+static void enter_row(uint64_t *zones, const struct kernel_table_row *r)
+{
+    const bool is_alone = !r->shift || array_memory_lies_apart(r->begin);
+    const uint64_t first = r->low >> KERNEL_ZONE_BITS, last = (r->high - 1) >> KERNEL_ZONE_BITS;
+    for (uint64_t k = first; k <= last; k++) {
+        uint64_t *zone = &zones[k % KERNEL_ZONES];
+        const bool is_free = !*zone || *zone == r->shift;
+        *zone = is_alone && is_free ? r->shift : KERNEL_ZONE_IS_MIXED;
+    }
+}
+
+static void upload_zones(struct array_gpu *g, const struct kernel_table *table)
+{
+    const struct kernel_table_row *rows = (const struct kernel_table_row *)(table + 1);
+    uint64_t *next = memset(g->zones + KERNEL_ZONES, 0, KERNEL_ZONES * sizeof *next);
+    size_t first = 0, end = KERNEL_ZONES;
+    for (int unshifted = 0; unshifted < 2; unshifted++)  // an entry of 0 also means a free zone, so those come last
+        for (const struct kernel_table_row *r = rows; r < rows + table->row_count; r++)
+            if ((r->shift == 0) == unshifted) enter_row(next, r);
+    if (memcmp(next, g->zones, KERNEL_ZONES * sizeof *next) == 0) return;
+    while (next[first] == g->zones[first]) first++;
+    while (next[end - 1] == g->zones[end - 1]) end--;
+    memcpy(g->zones + first, next + first, (end - first) * sizeof *next);
+    gpu_stream_upload(g->session.streams, g->scratch.at - (KERNEL_ZONES - first) * sizeof *next, next + first,
+                      (end - first) * sizeof *next);
+}
+
 struct array_gpu_sums array_gpu_sums_of(const struct array_gpu_share *s, const struct mycel_array *a)
 {
     struct array_gpu_sums sums = {.scale = scale_of(s), .stamp = s->gpu->stamps * STAMP_FACTOR};
@@ -277,6 +309,7 @@ struct kernel_call array_gpu_upload_operands(const struct array_gpu_share *s)
     }
     if (size > kept && (size > g->uploaded_size || memcmp(g->staged + kept, g->uploaded + kept, size - kept) != 0)) {
         gpu_stream_upload(g->session.streams, g->scratch.at + kept, g->staged + kept, size - kept);
+        if (s->room.has_zones) upload_zones(g, (const struct kernel_table *)(const void *)g->staged);
         memcpy(g->uploaded, g->staged, g->uploaded_size = s->op->has_totals ? 0 : size);
     }
     struct kernel_call call = array_launch_call(s->op, s->launch, s->first, addresses, g->scratch.at);

@@ -120,6 +120,36 @@ static bool move(struct array_places *p, uint32_t gpu, bool to_gpu, const struct
     return (to_gpu ? !session->device.error : gpu_stream_wait(session->streams)) || array_places_select(p, gpu);
 }
 
+static bool is_plain(const struct array_gpu_copy *copy)
+{
+    return !copy->turns && !copy->is_unified;
+}
+
+static bool can_copy_directly(struct array_places *p, uint32_t to, uint32_t from, const struct mycel_array *a)
+{
+    if (to == PLACE_HOME || !is_plain(&a->record->copies[to]) || !is_plain(&a->record->copies[from])) return false;
+    struct array_gpu *g = &p->gpus[to];
+    if (!(g->tried_links >> from & 1) && gpu_device_select(&g->session.device) &&
+        gpu_link(g->session.streams, p->gpus[from].session.streams))
+        g->links |= place_bit(from);
+    g->tried_links |= place_bit(from);
+    return g->links >> from & 1;
+}
+
+// It waits for both, since the source may change or be freed afterwards. False: one of them has failed.
+static bool move_directly(struct array_places *p, uint32_t to, uint32_t from, const struct mycel_array *a,
+                          struct kernel_range r)
+{
+    struct gpu_stream *source = p->gpus[from].session.streams, *stream = p->gpus[to].session.streams;
+    if (!gpu_device_select(source->device) || !gpu_stream_wait(source) || !gpu_device_select(stream->device))
+        return false;
+    p->moved += r.end - r.begin;
+    mycel_profiler_add_traffic(PROFILER_BUS, r.end - r.begin, 0);
+    gpu_stream_copy(stream, a->record->copies[to].bytes + r.begin, a->record->copies[from].bytes + r.begin,
+                    r.end - r.begin);
+    return gpu_stream_wait(stream);
+}
+
 int array_places_bring(struct array_places *p, uint32_t place, struct mycel_array *a, struct kernel_range r)
 {
     int err = MYCEL_OK;
@@ -132,7 +162,10 @@ int array_places_bring(struct array_places *p, uint32_t place, struct mycel_arra
             const bool has_arrived = s.places >> PLACE_BLANK & 1 || move(p, place, true, a, piece);
             err = has_arrived ? change(p, a, piece, PLACES_ALL, place_bit(place)) : MYCEL_FAULT;
         } else if (s.places) {
-            if (move(p, place_first(s.places), false, a, piece))
+            const uint32_t from = place_first(s.places);
+            if (can_copy_directly(p, place, from, a) && move_directly(p, place, from, a, piece))
+                err = change(p, a, piece, PLACES_ALL, place_bit(place));
+            else if (move(p, from, false, a, piece))
                 err = change(p, a, piece, PLACES_ALL, place_bit(PLACE_HOME));
         } else if (driver_has_ended()) {
             snprintf(p->why, sizeof p->why, "an array's bytes were lost when the GPU's driver shut down at exit");

@@ -1,5 +1,6 @@
 // Coherence of arrays between this process's memory, which is their home, and its GPUs. A mirror (mirror.h) says who
-// has which bytes. Bytes move only when they are needed, and between GPUs by way of the home. A GPU has whole copies
+// has which bytes. Bytes move only when they are needed, and between GPUs by way of the home, unless the driver links
+// them and both have whole copies. A GPU has whole copies
 // while all arrays fit it, and otherwise memory only for the ranges that its operations reach (places_room.c). One
 // thread at a time, but for array_places_are_home.
 //

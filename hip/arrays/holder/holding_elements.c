@@ -10,6 +10,10 @@
 //
 //   the cache   OPEN -touch-> LEAVING -pick-> MOVING -pick-> closed
 //
+// Single elements come through the traced image, which the search for races already needs. A page's trap can't tell
+// which bytes of a page are missing, nor let thousands of threads wait at once. A learned footprint is thus only a
+// hint, since every access is checked. The price is one core, and a call for each access.
+//
 // Invariants
 //   1. A line has the current value of each valid byte, but for the last write, which the next call takes from memory.
 //   2. A byte is valid before it is written, and a written line stays until the cache is closed, or it has moved.

@@ -20,6 +20,10 @@
 // The *base* is the state in front of the leader's log. With audits it is the last audited state: later checkpoints lie
 // on top of it at the keepers, and don't shorten the log.
 //
+// An audit repeats all shares of an interval, and not one. A single share would need every halo that it got, also in
+// the intervals that aren't chosen, and traps make these depend on timing. All shares need only the checkpoint and the
+// log, as after a loss, and cost the same for each share. The price is that the loop waits.
+//
 // Invariants
 //   1. The caller's secret chooses an interval only after all holders have given its seal.
 //   2. Until a device has passed an audit in this loop, no value that depends on its work reaches the caller, and no

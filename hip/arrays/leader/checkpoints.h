@@ -7,6 +7,8 @@
 //
 //   NOTHING -begin-> AT_CALLER or AT_KEEPERS -end, or the end of the epoch-> NOTHING
 //
+// A checkpoint goes first to the holder's own peer. A snapshot in the holder's memory would halve the arrays that fit.
+//
 // Invariant: a checkpoint with one copy of a piece is announced. It doesn't replace a base that would outlive a member,
 // unless the log is full.
 #ifndef HIP_ARRAYS_LEADER_CHECKPOINTS_H

@@ -8,6 +8,10 @@
 //
 // An array is trapped, so that nothing of it is planned, if its accesses aren't proven, if the proof is loose, or if a
 // holder may need all of it. In the last case, one that doesn't fit is streamed if each pass needs only a part.
+//
+// The leader plans all transfers. If each holder derived them, it would have to compute the reach of all others' blocks
+// for each new launch. The leader does that once, caches the partition, and sends some hundred bytes to each holder. A
+// holder then also knows exactly which bytes to accept from whom.
 #ifndef HIP_ARRAYS_LEADER_PARTITION_H
 #define HIP_ARRAYS_LEADER_PARTITION_H
 

@@ -3,6 +3,9 @@
 //
 //   NONE -> CHANGING -adopt-> ADOPTED -> CHANGING ..; the end of an epoch leads to NONE
 //
+// A new plan begins at a checkpoint, as after a loss, so there is one way to give holders their bytes. It costs about
+// twice the time of moving the bytes directly.
+//
 // Invariant: the holders of a plan that is adopted are ready, and their shares add up to the whole.
 #ifndef HIP_ARRAYS_LEADER_PLAN_H
 #define HIP_ARRAYS_LEADER_PLAN_H

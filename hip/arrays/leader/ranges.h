@@ -15,6 +15,10 @@
 // The totals of each range come to the leader. It adds them exactly to those of the earlier ranges, and hands the sum
 // to the next range as its `subtotals`. Only the last range rounds them.
 //
+// A long launch's ranges are operations of the log. So checkpoints, new plans, losses and audits work within a launch
+// as they do between launches. Holders that took blocks from each other would need a second scheduler, and a second way
+// to recover. The price is that holders which write each other's bytes wait for each other after every range.
+//
 // Invariants
 //   1. A launch's ranges follow each other in the log, and each of its blocks is in exactly one.
 //   2. A range that runs has the subtotals of exactly the ranges in front of it. So a repeated range counts once.

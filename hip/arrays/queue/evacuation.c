@@ -32,9 +32,10 @@ void evacuation_run(struct mycel_queue *q)
     q->evacuation.state = EVACUATION_DONE;
 }
 
-// A signal's handler may exit while its thread has the queue's lock, so this polls.
+// A signal's handler may exit while its thread has the queue's lock, so this polls. With the turn, it would in vain.
 static void await_evacuation(const struct mycel_queue *q)
 {
+    if (queue_has_turn(q)) return;
     for (int waited_ms = 0; q->evacuation.state != EVACUATION_DONE && waited_ms < PATIENCE_MS;) {
         (void)poll(NULL, 0, 1);
         if (evacuation_is_due(q) && !array_devices_are_loading(q->devices)) waited_ms++;

@@ -114,7 +114,7 @@ bool queue_shares_one_core(const struct mycel_queue *q)
 // `needs_end` false: it is enough that the operation is in flight.
 static int await(struct mycel_queue *q, uint64_t serial, uint32_t patience_ms, bool needs_end)
 {
-    if (q->takes_help && serial < q->submitted)
+    if (q->takes_help && (serial < q->submitted || !needs_end))
         queue_decline_help(q);
     else if (q->takes_help && queue_help(q) && !q->failure_count)
         return MYCEL_OK;
@@ -256,6 +256,7 @@ static int submit(struct mycel_queue *q, struct array_operation *op, bool waits,
 {
     const bool never_fails = op->kind >= ARRAY_ADMIT;
     const bool needs_end = !waits || !q->devices || op->kind == ARRAY_READ || op->has_totals;
+    const bool issues = queue_begin_issue(q, op);
     op->is_issue_awaited = !needs_end;
     pthread_mutex_lock(&q->lock);
     int err = MYCEL_OK;
@@ -269,18 +270,20 @@ static int submit(struct mycel_queue *q, struct array_operation *op, bool waits,
     if (!err && op->kind == ARRAY_LAUNCH && !op->is_part) op->launch = op->code->queued += !is_repeated;
     if (!err && op->kind == ARRAY_LAUNCH && q->takes_help && !q->first_launch_ns) q->first_launch_ns = array_clock_ns();
     if (!err && q->takes_help && op->launch == 1) q->untried_serial = serial;
-    if (!err) {
-        note_changes(op);
-        queue_append(q, op);
-    }
+    const bool is_taken = !err && issues && !q->first;
+    if (!err) note_changes(op);
+    if (!err && !is_taken) queue_append(q, op);
     atomic_store_explicit(&q->caller_cpu, sched_getcpu(), memory_order_relaxed);
+    if (is_taken) q->taken = serial;  // first, so that the queue's thread never sees it wait
     if (!err) q->submitted = serial;
     pthread_mutex_unlock(&q->lock);
+    const bool is_issued = issues && queue_end_issue(q, is_taken ? op : NULL);
     if (err) {
         array_operation_free(op);
         return err;
     }
-    if (q->sleeps && atomic_exchange(&q->sleeps, false)) (void)eventfd_write(q->wake, 1);
+    if (!is_issued && q->sleeps && atomic_exchange(&q->sleeps, false)) (void)eventfd_write(q->wake, 1);
+    if (is_issued && !needs_end) return MYCEL_OK;
     return awaited ? await(q, awaited, patience_ms, needs_end) : MYCEL_OK;
 }
 
@@ -385,13 +388,10 @@ int mycel_array_read(struct mycel_array *a, size_t offset, void *data, size_t by
         (struct transfer){.kind = ARRAY_READ, .to = {.array = a, .number = offset}, .size = bytes, .data = data});
 }
 
-int queue_read_later(struct mycel_array *a, size_t offset, void *data, size_t bytes)
+int queue_transfer_later(enum array_operation_kind kind, struct mycel_array *a, size_t offset, void *data, size_t bytes)
 {
-    return submit_transfer((struct transfer){.kind = ARRAY_READ,
-                                             .to = {.array = a, .number = offset},
-                                             .size = bytes,
-                                             .data = data,
-                                             .returns_at_once = true});
+    return submit_transfer((struct transfer){
+        .kind = kind, .to = {.array = a, .number = offset}, .size = bytes, .data = data, .returns_at_once = true});
 }
 
 int mycel_array_fill(struct mycel_array *a, size_t offset, int byte, size_t bytes)

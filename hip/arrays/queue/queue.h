@@ -6,12 +6,16 @@
 // Such a loop then wakes no thread. Other callers don't help, since they may cancel a kernel or need control back.
 // Nobody helps with a kernel's first launch: the caller sleeps, with a full cache as with an empty one.
 //
+// Beside one GPU, all threads of a whole program help, but only with what runs nothing on the cores. They put the first
+// operations behind each wait in flight themselves, and settle the flight when they wait. The queue's thread gets the
+// rest of a longer run, so that the driver works on one launch while the program prepares the next.
+//
 // Invariants
 //   1. Serials ascend. All operations up to `finished` have run or were dropped, and none of these still uses a
 //      caller's memory.
 //   2. A failure never drops an ADMIT or FORGET. No operation is submitted until a call has returned the error.
 //   3. No operation is submitted that would read an invalid array.
-//   4. Without a peer, a thread takes and runs operations only while it has the `turn`.
+//   4. Without a peer, a thread takes and runs operations only while it has the `turn`. So does it use the `flight`.
 #ifndef HIP_ARRAYS_QUEUE_QUEUE_H
 #define HIP_ARRAYS_QUEUE_QUEUE_H
 
@@ -55,11 +59,16 @@ struct mycel_queue {
     _Atomic uint32_t prompt_waits;  // in a row: waits of a helping thread soon after its launches
     uint64_t first_launch_ns;       // since its last wait; 0: there is none
     uint64_t untried_serial;        // of its last launch that was a kernel's first
+    _Atomic uint32_t unawaited;     // beside a GPU: operations since that wait
     _Alignas(128) _Atomic uint64_t finished;
     _Atomic uint64_t taken;   // the last serial that is
     _Atomic bool is_crowded;  // the last launch had all cores, so a caller that spins would keep one from the next
     _Atomic int thread_cpu;
     pthread_mutex_t turn;
+    struct queue_flight {
+        struct array_operation *first, *last;
+        _Atomic uint64_t serial;  // of the last one, also without the turn; 0: there is none
+    } flight;
     _Atomic uint64_t awaited;  // the least serial for which a caller sleeps
     _Atomic uint32_t failure_count, untaken_warnings;
     _Alignas(128) pthread_mutex_t lock;  // of all that follows
@@ -100,6 +109,11 @@ bool queue_shares_one_core(const struct mycel_queue *q);  // its callers and its
 // Before a caller waits for all that is submitted: it may run that itself. False: it hasn't run anything.
 bool queue_help(struct mycel_queue *q);
 void queue_decline_help(struct mycel_queue *q);  // before any other wait
+// Before a submission. True: the caller has the turn, no operation waits, and it must call the next function.
+bool queue_begin_issue(struct mycel_queue *q, const struct array_operation *op);
+// Puts the operation in flight, unless it is NULL. It counts as taken. False: it is left to the queue's thread.
+bool queue_end_issue(struct mycel_queue *q, struct array_operation *op);
+bool queue_has_turn(const struct mycel_queue *q);  // the calling thread is between those two, or settles the flight
 
 // ---- with the lock ----
 // A caller that has just begun to wait for one GPU spins for a while, without the lock. False: it should sleep.
@@ -145,8 +159,9 @@ struct queue_part {
 CORE_MUST_USE int queue_call_part(struct mycel_queue *q, const struct mycel_call *call, struct queue_part part);
 // It is on a mesh, and has no audits, which must see each value before the program does. So it takes targets.
 bool queue_defers_results(const struct mycel_queue *q);
-// As mycel_array_read, but `data` has the bytes only after a later wait.
-CORE_MUST_USE int queue_read_later(struct mycel_array *a, size_t offset, void *data, size_t bytes);
+// A READ, or without a peer a WRITE, that doesn't wait. So it uses `data` until a later wait.
+CORE_MUST_USE int queue_transfer_later(enum array_operation_kind kind, struct mycel_array *a, size_t offset, void *data,
+                                       size_t bytes);
 // An ARRAY_MARK. `freed`, unless NULL, is freed once all earlier operations have finished.
 CORE_MUST_USE int queue_mark(struct mycel_queue *q, double *ms, void *freed);
 void queue_forget_warnings(struct mycel_queue *q);

@@ -11,6 +11,7 @@
 #include "hip/arrays/queue/progress.h"
 #include "hip/arrays/queue/queue.h"
 #include "hip/arrays/queue/staying.h"
+#include "core/check.h"
 #include "core/pool.h"
 
 enum {
@@ -18,15 +19,21 @@ enum {
     PROMPT_NS = 100000,  // from a launch to its wait, in which a program does little else
     PROMPT_WAITS = 8,    // after which the queue's thread leaves the operations to the caller ..
     DEFERRAL_MS = 1,     // .. for so long
+    OWN_ISSUES = 64,     // operations behind a wait that a caller puts in flight itself
 };
 
-struct flight {
-    struct array_operation *first, *last;
-};
+static _Thread_local const struct mycel_queue *helped;  // whose turn this caller has, beside a GPU
 
-static bool is_awaited(const struct mycel_queue *q, const struct flight *f)
+static bool is_awaited(const struct mycel_queue *q)
 {
-    return f->first && q->awaited <= f->last->serial;
+    const uint64_t last = q->flight.serial;
+    return last && q->awaited <= last;
+}
+
+static bool has_work(const struct mycel_queue *q)
+{
+    const uint64_t submitted = q->submitted;
+    return q->taken < submitted || is_awaited(q) || evacuation_is_due(q);
 }
 
 static bool defers(const struct mycel_queue *q)
@@ -34,17 +41,15 @@ static bool defers(const struct mycel_queue *q)
     return q->prompt_waits >= PROMPT_WAITS;
 }
 
-static void await_work(struct mycel_queue *q, const struct flight *f)
+static void await_work(struct mycel_queue *q)
 {
-    const uint64_t taken = q->taken;
     const int cpu = sched_getcpu();
     atomic_store_explicit(&q->thread_cpu, cpu, memory_order_relaxed);
     const uint64_t until_ns = q->spins && !defers(q) && cpu != q->caller_cpu ? array_clock_ns() + THREAD_SPIN_NS : 0;
     eventfd_t count;
-    while (q->submitted == taken && !is_awaited(q, f) && array_clock_ns() < until_ns) pool_pause();
-    if (!queue_sleep_begin(q, taken)) return;
-    if (!is_awaited(q, f) && !evacuation_is_due(q))
-        (void)poll(&(struct pollfd){.fd = q->wake, .events = POLLIN}, 1, -1);
+    while (!has_work(q) && array_clock_ns() < until_ns) pool_pause();
+    if (has_work(q) || !queue_sleep_begin(q, q->taken)) return;
+    if (!has_work(q)) (void)poll(&(struct pollfd){.fd = q->wake, .events = POLLIN}, 1, -1);
     queue_sleep_end(q);
     (void)eventfd_read(q->wake, &count);
 }
@@ -69,11 +74,13 @@ static void retire(struct mycel_queue *q, struct array_operation *op)
 }
 
 // False: one of them has failed, and has taken `rest` with it.
-static bool settle(struct mycel_queue *q, struct flight *f, struct array_operation *rest)
+static bool settle(struct mycel_queue *q, struct array_operation *rest)
 {
     struct array_gpu_failure failure;
+    struct queue_flight *f = &q->flight;
     struct array_operation *op = f->first;
     if (!op) return true;
+    f->serial = 0;
     array_devices_settle(q->devices, &failure);
     for (struct array_operation *next; op && !(failure.err && op == failure.op); op = next) {
         next = op->next;
@@ -83,17 +90,19 @@ static bool settle(struct mycel_queue *q, struct flight *f, struct array_operati
         f->last->next = rest;
         queue_fail(q, op, QUEUE_INVALIDATES, failure.err, failure.why);
     }
-    *f = (struct flight){0};
+    f->first = f->last = NULL;
     return !failure.err;
 }
 
-static bool join_flight(struct mycel_queue *q, struct flight *f, struct array_operation *op)
+static bool join_flight(struct mycel_queue *q, struct array_operation *op)
 {
+    struct queue_flight *f = &q->flight;
     if (!q->devices || op->serial <= q->cancelled || !array_devices_queue(q->devices, op)) return false;
     array_operation_count(op, 0);
     op->next = NULL;
     *(f->first ? &f->last->next : &f->first) = op;
     f->last = op;
+    f->serial = op->serial;
     return true;
 }
 
@@ -140,15 +149,30 @@ static int run_operation(struct mycel_queue *q, const struct array_operation *op
     return MYCEL_OK;
 }
 
+// The cores copy a write's bytes from the caller's memory, which may be invalid.
+static bool joins_without_cores(const struct array_operation *op)
+{
+    return op->kind != ARRAY_WRITE || op->data == op->room;
+}
+
+// The program may have set handlers before it submitted an operation. Those in flight don't pay for the system calls.
+static void claim_signals_once(bool *has_claimed)
+{
+    if (!*has_claimed) array_cores_claim_signals();
+    *has_claimed = true;
+}
+
 // False: it or an earlier one has failed, and has taken all later ones with it.
-static bool take_operation(struct mycel_queue *q, struct flight *f, struct array_operation *op)
+static bool take_operation(struct mycel_queue *q, struct array_operation *op, bool *has_claimed)
 {
     struct array_outcome out;
     array_cores_resume(array_engine_cores(q->engine));
-    if (join_flight(q, f, op)) return true;
-    const bool may_join_next = f->first;
-    if (!settle(q, f, op)) return false;
-    if (may_join_next && join_flight(q, f, op)) return true;
+    if (!joins_without_cores(op)) claim_signals_once(has_claimed);
+    if (join_flight(q, op)) return true;
+    const bool may_join_next = q->flight.first;
+    if (!settle(q, op)) return false;
+    if (may_join_next && join_flight(q, op)) return true;
+    if (op->kind < ARRAY_MARK) claim_signals_once(has_claimed);
     const int err = run_operation(q, op, &out);
     if (err)
         queue_fail(q, op, QUEUE_INVALIDATES, err, out.why);
@@ -158,26 +182,25 @@ static bool take_operation(struct mycel_queue *q, struct flight *f, struct array
 }
 
 // Arrays that are about to be forgotten needn't be saved. False: as for settle.
-static bool evacuate_if_due(struct mycel_queue *q, struct flight *f, struct array_operation *rest)
+static bool evacuate_if_due(struct mycel_queue *q, struct array_operation *rest)
 {
     if (!evacuation_is_due(q) || (rest && rest->kind == ARRAY_FORGET)) return true;
-    const bool has_settled = settle(q, f, rest);
+    const bool has_settled = settle(q, rest);
     evacuation_run(q);
     return has_settled;
 }
 
 // With the turn.
-static void take_operations(struct mycel_queue *q, struct flight *f)
+static void take_operations(struct mycel_queue *q)
 {
     struct array_operation *op = queue_take(q);
-    // The program may have set handlers before it submitted any of these.
-    if (op) array_cores_claim_signals();
+    bool has_claimed = false;
     for (;;) {
-        const bool has_failed = is_awaited(q, f) && !settle(q, f, op);
-        if (has_failed || !evacuate_if_due(q, f, op) || !op) break;
+        const bool has_failed = is_awaited(q) && !settle(q, op);
+        if (has_failed || !evacuate_if_due(q, op) || !op) break;
         struct array_operation *next = op->next;
         const uint64_t issued = op->is_issue_awaited ? op->serial : 0;
-        if (!take_operation(q, f, op)) break;
+        if (!take_operation(q, op, &has_claimed)) break;
         if (issued) queue_tell_issued(q, issued);
         op = next;
     }
@@ -193,18 +216,17 @@ static void yield_to_callers(void)
 void queue_run_here(void *queue)
 {
     struct mycel_queue *q = queue;
-    struct flight f = {0};
     array_placement_bind(array_cores_placement(array_engine_cores(q->engine)), 0);
     if (queue_shares_one_core(q)) yield_to_callers();
     while (!q->is_closed) {
-        await_work(q, &f);
+        await_work(q);
         defer_to_caller(q);
-        if (q->taken == q->submitted && !f.first && !evacuation_is_due(q)) continue;
+        if (!has_work(q)) continue;
         pthread_mutex_lock(&q->turn);
-        take_operations(q, &f);
+        take_operations(q);
         pthread_mutex_unlock(&q->turn);
     }
-    (void)settle(q, &f, NULL);
+    (void)settle(q, NULL);
 }
 
 // The flight is settled only for `awaited`, which another caller's wait may reset.
@@ -223,8 +245,81 @@ bool queue_poll_gpu(struct mycel_queue *q, uint64_t serial, uint64_t began_ns)
 
 static void take_as_caller(void *queue)
 {
-    take_operations(queue, &(struct flight){0});
+    take_operations(queue);
     array_cores_release_thread();
+}
+
+bool queue_has_turn(const struct mycel_queue *q)
+{
+    return helped == q;
+}
+
+static void return_turn(struct mycel_queue *q)
+{
+    helped = NULL;
+    pthread_mutex_unlock(&q->turn);
+    if (is_awaited(q)) (void)eventfd_write(q->wake, 1);  // by another caller, who may have found no flight
+}
+
+// Only while no operation waits, since those might need the cores.
+static bool borrow_turn(struct mycel_queue *q)
+{
+    if (q->taken < q->submitted || !array_devices_are_one_gpu(q->devices) || pthread_mutex_trylock(&q->turn))
+        return false;
+    helped = q;
+    return true;
+}
+
+bool queue_begin_issue(struct mycel_queue *q, const struct array_operation *op)
+{
+    if (!q->takes_help || !q->devices || queue_is_inherited(q) || !joins_without_cores(op)) return false;
+    return q->unawaited++ < OWN_ISSUES && borrow_turn(q);
+}
+
+struct issue {
+    struct mycel_queue *queue;
+    struct array_operation *op;  // NULL: it is in flight
+};
+
+static void issue_as_caller(void *context)
+{
+    struct issue *i = context;
+    if (join_flight(i->queue, i->op)) i->op = NULL;
+}
+
+static void put_back(struct mycel_queue *q, struct array_operation *op)
+{
+    pthread_mutex_lock(&q->lock);
+    if (!(op->next = q->first)) q->last = op;
+    q->first = op;
+    q->taken = op->serial - 1;
+    pthread_mutex_unlock(&q->lock);
+}
+
+bool queue_end_issue(struct mycel_queue *q, struct array_operation *op)
+{
+    struct issue issue = {q, op};
+    check(helped == q);  // invariant 4
+    if (op) array_thread_borrow_briefly(issue_as_caller, &issue);
+    if (issue.op) put_back(q, op);
+    return_turn(q);
+    return op && !issue.op;
+}
+
+static void settle_as_caller(void *queue)
+{
+    (void)settle(queue, NULL);
+}
+
+static bool help_beside_gpu(struct mycel_queue *q)
+{
+    const uint64_t serial = q->submitted;
+    q->unawaited = 0;
+    if (!q->flight.serial || !borrow_turn(q)) return false;
+    array_thread_borrow_briefly(settle_as_caller, q);
+    return_turn(q);
+    if (q->taken < q->submitted) (void)eventfd_write(q->wake, 1);  // a failure has left some
+    return q->finished >= serial;
 }
 
 void queue_decline_help(struct mycel_queue *q)
@@ -246,6 +341,7 @@ static void count_wait(struct mycel_queue *q)
 
 bool queue_help(struct mycel_queue *q)
 {
+    if (q->devices) return help_beside_gpu(q);
     if (!q->first_launch_ns && q->taken == q->submitted) return false;
     if (q->finished < q->untried_serial || !array_thread_can_be_borrowed()) {
         queue_decline_help(q);

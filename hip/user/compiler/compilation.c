@@ -63,6 +63,7 @@ struct core_hash compilation_key(const struct compilation *c, const char *what)
     hash_add(&state, c->source.hash.bytes, CORE_HASH_SIZE);
     hash_add(&state, &(bool){takes_any_block(r)}, sizeof(bool));
     hash_add(&state, &(unsigned){kernel_request_native(r)}, sizeof(unsigned));
+    hash_add(&state, &(bool){translates_addresses(r) && kernel_request_defines(r, "MYCEL_ZONES")}, sizeof(bool));
     hash_given_variables(&state, c);
     return hash_end(&state);
 }

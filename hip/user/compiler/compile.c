@@ -144,7 +144,8 @@ static enum core_err compile_for_gpu(struct compilation *c, int row, struct reci
     snprintf(flags, sizeof flags, "-x ir %s %s %s -fno-unroll-loops %s", r.module, r.both, language_flags, r.output);
     r.output = "-S -emit-llvm";
     enum core_err err = compile_text(c, row, r, code);
-    if (!err) err = rewrite(kernel_translation_add, code);
+    const bool has_zones = kernel_request_defines(c->request, "MYCEL_ZONES");
+    if (!err) err = rewrite(has_zones ? kernel_translation_add_with_zones : kernel_translation_add, code);
     return err ? err : pass(c, row, TOOLCHAIN_CLANG, flags, code);
 }
 

@@ -5,6 +5,10 @@
 //                                         table for the distance to their copies (translation.h)
 //   one with running sums                 finds the exact total behind each element (device/sums.inc)
 //
+// In front of it lie its *zones*, which spare most searches for a row. Each has 64 bits for 32 GiB of addresses: the
+// shift of the only array there, 0 without one, or KERNEL_ZONE_IS_MIXED. Runtimes up to 2.0 write none, so a kernel
+// reads them only if it was compiled with the macro MYCEL_ZONES.
+//
 // Rows have the addresses that the kernel knows. They ascend, and don't overlap. This is C and C++.
 #ifndef HIP_USER_DEVICE_ADDRESS_TABLE_H
 #define HIP_USER_DEVICE_ADDRESS_TABLE_H
@@ -15,6 +19,9 @@ enum {
     KERNEL_SUM_DOUBLE_SCALE = 40,
     KERNEL_SUM_PAIR_SIZE = 16,
     KERNEL_SUM_HAS_PAIRS = 1,  // a bit in a row's `sums`
+    KERNEL_ZONES = 1 << 13,
+    KERNEL_ZONE_BITS = 35,
+    KERNEL_ZONE_IS_MIXED = 1,
 };
 
 // A program's own runtime writes these, while the installed mycel compiles its kernels. So the layout must stay.

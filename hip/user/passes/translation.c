@@ -51,12 +51,35 @@ static const char find_shift[] =
     "  ret i64 %result\n"
     "}\n";
 
+_Static_assert(KERNEL_ZONES == 8192 && KERNEL_ZONE_BITS == 35 && KERNEL_ZONE_IS_MIXED == 1, "as in find_zone");
+
+// One load, unless the zone is mixed. A shift that only looks so is found by the search, too.
+static const char find_zone[] =
+    "define internal i64 @mycel.zone(ptr addrspace(1) %table, i64 %address) alwaysinline nounwind {\n"
+    "begin:\n"
+    "  %high = lshr i64 %address, 32\n"
+    "  %offset = and i64 %high, 65528\n"
+    "  %zones = getelementptr i8, ptr addrspace(1) %table, i64 -65536\n"
+    "  %zone = getelementptr i8, ptr addrspace(1) %zones, i64 %offset\n"
+    "  %known = load i64, ptr addrspace(1) %zone, align 8, !invariant.load !{}\n"
+    "  %low = trunc i64 %known to i32\n"
+    "  %is_mixed = icmp eq i32 %low, 1\n"
+    "  br i1 %is_mixed, label %search, label %found, !prof !{!\"branch_weights\", i32 1, i32 2000}\n"
+    "search:\n"
+    "  %searched = call i64 @mycel.shift(ptr addrspace(1) %table, i64 %address)\n"
+    "  br label %found\n"
+    "found:\n"
+    "  %result = phi i64 [ %known, %begin ], [ %searched, %search ]\n"
+    "  ret i64 %result\n"
+    "}\n";
+
 struct translation {
     struct ir *m;
     FILE *to;
     struct ir_instruction *code;  // by line
     struct ir_names names;        // without the parameter
-    bool *is_base;                // by line
+    bool has_zones;
+    bool *is_base;  // by line
 };
 
 static bool may_be_global(const char *type)
@@ -104,7 +127,8 @@ static void write_translated(const struct translation *t, uint32_t line)
 static void write_lookup(const struct translation *t, uint32_t line)
 {
     fprintf(t->to, "  %%base.%u = ptrtoint %s %s to i64\n", line, t->code[line].type, t->code[line].name);
-    fprintf(t->to, "  %%shift.%u = call i64 @mycel.shift(ptr addrspace(1) %%table, i64 %%base.%u)\n", line, line);
+    fprintf(t->to, "  %%shift.%u = call i64 @mycel.%s(ptr addrspace(1) %%table, i64 %%base.%u)\n", line,
+            t->has_zones ? "zone" : "shift", line);
 }
 
 // The entry's one parameter is the struct kernel_call.
@@ -133,9 +157,8 @@ static void find_bases(struct translation *t, uint32_t first, uint32_t last)
 static void write_translation(struct ir *m, FILE *to, const void *context)
 {
     const int entry = ir_function(m, "define ", "@" KERNEL_ENTRY);
-    (void)context;
     if (entry < 0) ir_fail(m, "a module without its entry");
-    struct translation t = {m, to, ir_allocate(m, m->count, sizeof *t.code),
+    struct translation t = {m, to, ir_allocate(m, m->count, sizeof *t.code), .has_zones = *(const bool *)context,
                             .is_base = ir_allocate(m, m->count, sizeof *t.is_base)};
     const uint32_t last = ir_function_end(m, (uint32_t)entry);
     uint32_t first = (uint32_t)entry + 1;
@@ -152,9 +175,15 @@ static void write_translation(struct ir *m, FILE *to, const void *context)
             if (t.is_base[looked_up]) write_lookup(&t, looked_up);
     }
     fputs(find_shift, to);
+    if (t.has_zones) fputs(find_zone, to);
 }
 
 enum core_err kernel_translation_add(struct slice module, struct slice *text)
 {
-    return ir_rewrite(module, write_translation, NULL, text);
+    return ir_rewrite(module, write_translation, &(bool){false}, text);
+}
+
+enum core_err kernel_translation_add_with_zones(struct slice module, struct slice *text)
+{
+    return ir_rewrite(module, write_translation, &(bool){true}, text);
 }

@@ -233,6 +233,8 @@ class Launcher:
         self._codes: dict[Any, Code] = {}
         if kernel.is_native:  # without an FSum, its atomics add floats to arrays
             self._kernels.append(self._open_kernel(kernel, [*kernel.options, "--define=MYCEL_ROUNDED_SUMS"]))
+        # Of the last launch that had only plain numbers and arrays: its queue and shape, its code, and its call's head.
+        self._last: tuple[Any, Any, tuple[int, ...]] = None, None, ()
 
     def _open_kernel(self, kernel: "_kernels.Kernel", options: list[str]) -> Pointer:
         opened, clang = Pointer(), _kernels.compiler()
@@ -272,9 +274,32 @@ class Launcher:
             return False
         return any(one.name == name and one.described["written"] for one in code.parameters)
 
-    def launch(self, first: DeviceArray, asked: dict[str, Any], over: Any, block: Any) -> dict[str, Any]:
-        """Returns the totals. A loop's launches have only numbers and arrays like the last ones, and take the short way."""
+    def repeat(self, first: DeviceArray, asked: dict[str, Any], over: Any, block: Any) -> bool:
+        """Queues a loop's launch, which has the last one's shape, and only numbers and arrays like its. False: it isn't one."""
+        shape, code, head = self._last
         queue = first._bytes.queue
+        values = [*head]
+        try:
+            if shape != (queue, type(over), over, block) or len(asked) != len(code.parameters):
+                return False
+            for one in code.parameters:
+                value = asked[one.name]
+                if type(value) is DeviceArray and value._dtype is one.dtype and (handle := value._bytes.handle):
+                    values += ARRAY, value._offset, handle
+                elif type(value) is one.plain_type:
+                    values += NUMBER, value, 0
+                else:
+                    return False
+            packed = code.pack(*values)
+        except (KeyError, ValueError, struct.error, OverflowError):
+            return False
+        if status := library.mycel_queue_call(queue.handle, packed):
+            queue.finish(status)
+        return True
+
+    def launch(self, first: DeviceArray, asked: dict[str, Any], over: Any, block: Any) -> dict[str, Any]:
+        """Returns the totals."""
+        queue, given = first._bytes.queue, asked
         code, asked = self._code(first, asked, over, block)
         if not code.names.issuperset(asked):
             raise UsageError(f"unknown argument '{min(set(asked) - code.names)}' of kernel {code.name}; it has: {', '.join(one.name for one in code.parameters)}")
@@ -294,12 +319,15 @@ class Launcher:
             packed = code.pack(code.handle, *threads, 0, len(code.parameters), *values)
         except (struct.error, OverflowError):
             values[1::3] = [one.number(value) if one.is_number else value for one, value in zip(code.parameters, values[1::3], strict=True)]
-            packed = code.pack(code.handle, *code.threads(over), 0, len(code.parameters), *values)
+            threads = code.threads(over)
+            packed = code.pack(code.handle, *threads, 0, len(code.parameters), *values)
         if bound:
             queue.run(bound, library.mycel_queue_call, queue.handle, packed)
             for taken, rows in bound.written_slices:
                 origin_of(taken).refresh(taken, rows)
             return {one.name: one.result(total, words) for one, total, words in bound.totals}
+        if asked is given and not code.expires:
+            self._last = (queue, type(over), over, block), code, (code.handle, *threads, 0, len(code.parameters))
         if status := library.mycel_queue_call(queue.handle, packed):
             queue.finish(status)
         return {}

@@ -9,6 +9,7 @@ import math
 import operator
 import os
 import sys
+import time
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
 PENDING = -1
 PATIENCE_MS = 50  # until Python gets control back, and can handle Ctrl-C
+CANCEL_SECONDS = 2  # for which Ctrl-C waits without a peer, since nothing stops a kernel on a GPU without time slices
 ARRAY = 1  # enum mycel_value_kind
 BINARY_OPERATORS = ("add", "sub", "mul", "matmul", "truediv", "floordiv", "mod", "pow", "lshift", "rshift", "and", "xor", "or")
 READING_METHODS = ("lt", "le", "gt", "ge", "neg", "pos", "abs", "invert", "divmod", "rdivmod", "contains", "int", "float", "complex",
@@ -49,6 +51,8 @@ class Queue:
 
     def __init__(self, connection: Pointer | None) -> None:
         self.pid, self.is_closed, self.handle = os.getpid(), False, Pointer()
+        self.cancel_seconds = math.inf if connection else CANCEL_SECONDS
+        self.abandoned: list[Any] = []  # memory of operations that a cancellation hasn't ended in that time
         self.in_use: dict[int, Any] = {}  # memory of operations that may still be queued
         call(None, "mycel_queue_open", connection, ctypes.byref(self.handle))
         library.mycel_queue_patience(self.handle, PATIENCE_MS)
@@ -85,8 +89,12 @@ class Queue:
                 code = library.mycel_queue_await(self.handle, ticket)
         except BaseException:
             library.mycel_queue_cancel(self.handle)
+            kept, until = len(self.abandoned), time.monotonic() + self.cancel_seconds
+            self.abandoned += self.in_use.values()
             while library.mycel_queue_wait(self.handle) == PENDING:
-                pass
+                if time.monotonic() > until:
+                    raise
+            del self.abandoned[kept:]
             raise
         if code:
             raise error_of(code, library.mycel_explain().decode(errors="replace"))

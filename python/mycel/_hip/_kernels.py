@@ -423,6 +423,8 @@ class Kernel:
             if replicas != 1 or timeout or on not in (None, "cpu"):
                 raise UsageError("a launch over arrays that stay runs where they are, without `on`, `replicas` or `timeout`")
             self._launcher = self._launcher or _array_launch.Launcher(self)
+            if self._launcher.repeat(first, asked, over, block):
+                return _NO_TOTALS
             totals = self._launcher.launch(first, asked, over, block)
             return QueuedResults(totals) if totals else _NO_TOTALS
         _check_offers(asked, over)

@@ -47,6 +47,36 @@ with open(os.environ["MYCEL_FAKE_TRACE"]) as trace:
 assert used == set(range(64)), used
 """
 
+# Its argument is the call by which borders must travel.
+LINKS = COMMON + """
+plate = np.random.default_rng(1).random((96, 200), "f4")
+a, b = heat_steps(mycel.array(plate), mycel.array(plate), 4)
+a.wait()
+with open(os.environ["MYCEL_FAKE_TRACE"]) as trace:
+    trace.read()
+    a, b = heat_steps(a, b, 4)
+    a.wait()
+    calls = {line.split()[1] for line in trace}
+assert calls == {"launch", "wait", *sys.argv[1:]}, calls
+assert np.array_equal(np.asarray(a), heated(plate, 8))
+"""
+
+# Its second launch takes an hour.
+INTERRUPTED = COMMON + """
+import signal
+plate = np.zeros((16, 16), "f4")
+a, b = heat_steps(mycel.array(plate), mycel.array(plate), 1)
+a.wait()
+os.environ["MYCEL_FAKE_WAVE_US"] = str(3600 * 10**6)
+signal.signal(signal.SIGALRM, signal.default_int_handler)
+heat_steps(a, b, 1)
+signal.setitimer(signal.ITIMER_REAL, 0.2)
+try:
+    a.wait()
+except KeyboardInterrupt:
+    os._exit(7)
+"""
+
 # The GPU has 3 MiB.
 GPU_FAULTS = COMMON + """
 u = mycel.zeros(1000, "u4")
@@ -265,6 +295,21 @@ def arrays_stay_on_gpus_without_a_peer(world: World) -> None:
     run(world, env | emulated(1, "CUDA", "HIP") | {"MYCEL_ON": "all", "MYCEL_SPREAD": "3"}, PYTHON, script, "nvidia:0", "amd:0", "cpu")
     run(world, env | emulated(1, "HIP") | {"MYCEL_ON": "gpu", "MYCEL_FAKE_MEMORY": str(3 << 20)}, PYTHON, world.file("faults.py", GPU_FAULTS))
     expect("no usable one" in (said := run(world, env | {"MYCEL_ON": "gpu"}, world.path("main"), status=1)), said)
+
+
+@case
+def gpus_copy_straight_from_each_other(world: World) -> None:
+    """Where the driver links them, and a trial copy arrives."""
+    env = traced(world) | {"MYCEL_ON": "gpu", "MYCEL_SPREAD": "2", "MYCEL_FAKE_LATE": "1"}
+    for vendor, links, calls in (("HIP", "1", ["link"]), ("CUDA", "1", ["link"]), ("HIP", "broken", ["download", "upload"])):
+        run(world, env | emulated(2, vendor) | {"MYCEL_FAKE_LINKS": links}, PYTHON, world.file("links.py", LINKS), *calls)
+
+
+@case
+def ctrl_c_leaves_a_kernel_without_slices(world: World) -> None:
+    """Python gets control back, although nothing stops the kernel."""
+    env = traced(world) | emulated(1, "HIP") | {"MYCEL_ON": "gpu", "MYCEL_FAKE_WAITS": "1"}
+    run(world, env, PYTHON, world.file("interrupted.py", INTERRUPTED), status=7)
 
 
 @case

@@ -14,10 +14,12 @@ from support.tasks import lenders
 COVERS = ("hip/arrays/gpus/devices.c", "hip/arrays/gpus/devices_host.c", "hip/arrays/gpus/devices_totals.c",
           "hip/arrays/gpus/devices_launch.c", "hip/arrays/gpus/devices_shares.c",
           "hip/arrays/gpus/gpu_launch.c", "hip/arrays/gpus/gpu_operands.c", "hip/arrays/queue/queue_here.c",
-          "hip/user/passes/translation.c", "hip/user/device/sums.inc", "hip/toolkit/host_shared.c")
+          "hip/user/passes/translation.c", "hip/user/device/sums.inc", "hip/toolkit/host_shared.c",
+          "hip/arrays/gpus/gpu_helpers.c", "hip/arrays/gpus/gpu_overlap.c", "hip/toolkit/host_snapshots.c")
 MAIN_CASES = ()
 GATE_CASES = ("launches_are_queued_on_a_gpu", "pinned_copies_go_straight_to_a_gpu", "managed_memory_is_the_drivers",
-              "a_read_behind_a_launch_waits_once", "float_totals_stay_in_flight",
+              "a_read_behind_a_launch_waits_once", "float_totals_stay_in_flight", "a_gpu_rounds_totals_and_checks_gaps",
+              "copies_overlap_kernels", "only_changed_pages_come_back",
               "every_kind_of_launch_runs_on_a_gpu",
               "every_kind_of_launch_runs_as_gfx942")
 ON_GPU_LAUNCHES = 14  # that on_gpu.cu makes
@@ -71,8 +73,14 @@ def launches_are_queued_on_a_gpu(world: World) -> None:
     equal(ran.stdout, "1.00 3.00 999\n", "milliseconds for 10 and 30 blocks")
     equal(counted(calls["events"]), {"launch": 4, "wait": 1}, "the calls around events")
     slices = [size for call, size in calls["slices"] if call == "launch"]
-    expect(sum(slices) == 1000 and max(slices) <= 300 and not counted(calls["blank"])["upload"], f"slices of about 15 ms, and no upload: {calls}")
+    expect(slices == [1000] and not counted(calls["blank"])["upload"], f"one launch, and no upload: {calls}")
     equal(ran.stderr.count(f"warning: kernel tick {ON_CORES}: it reads the clock"), 1, ran.stderr)
+
+    equal(start(world, "./a.out", "events", MYCEL_FAKE_DISPLAY="1", **on_gpu(world, "CUDA")).stdout, ran.stdout, "the output beside a display")
+    calls = phases(world)
+    slices = [size for call, size in calls["slices"] if call == "launch"]
+    expect(sum(slices) == 1000 and max(slices) <= 300, f"slices of about 15 ms: {calls}")
+    equal([call for call, _ in calls["slices"]], ["launch"] + ["launch", "await"] * (len(slices) - 1) + ["wait"], "each slice is queued ahead")
 
     for mistake, words in (("stray", "launch 4 of kernel scatter failed on amd:0: the kernel accessed memory outside its buffers: past the end of 'to'"),
                            ("assert", "now[threadIdx.x] >= 0"), ("null", "perhaps through the null pointer")):
@@ -87,6 +95,7 @@ def pinned_copies_go_straight_to_a_gpu(world: World) -> None:
     build(world, "traffic.cu")
     equal(start(world, "./a.out", "copies", **on_gpu(world, "HIP")).stdout, "cudaSuccess\n", "the output")
     calls = phases(world)
+    calls = {phase: [one for one in made if one[0] != "follow"] for phase, made in calls.items()}
     equal(calls["download"], [("pin", pages), ("download", size), ("wait", 0)], "the calls for a download")
     equal(calls["upload"], [("upload", size), ("wait", 0), ("launch", 1), ("wait", 0)], "the calls for an upload")
     equal([call for call, _ in calls["rest"] if "pin" in call], ["unpin", "pin", "unpin"], "the later calls for pages")
@@ -129,6 +138,47 @@ def float_totals_stay_in_flight(world: World) -> None:
         equal(start(world, "./a.out", "sums", **env).stdout, "cudaSuccess\n", f"the output with {env}")
     seen = counted(phases(world)["sums"])
     expect(seen["launch"] == 100 and seen["wait"] <= 3, f"the calls for 100 launches: {seen}")
+
+
+@case
+def a_gpu_rounds_totals_and_checks_gaps(world: World) -> None:
+    """So neither costs a copy or a wait. The sums have the cores' bits, and a write to each end of a gap is named."""
+    build(world, "traffic.cu")
+    equal(start(world, "./a.out", "sums", **on_gpu(world, "CUDA")).stdout, "cudaSuccess\n", "the output")
+    seen = counted(phases(world)["solver"])
+    equal((seen["launch"], seen["download"], seen["wait"]), (8, 1, 1), f"a loop that uses its totals: {seen}")
+    on_cores = start(world, "./a.out", "terms").stdout
+    equal(start(world, "./a.out", "terms", **on_gpu(world, "CUDA")).stdout, on_cores, "the hashes of hard sums")
+    expect(counted(phases(world)["start"])["helper"] >= 40, "the GPU has merged them")
+    equal(start(world, "./a.out", "guards", "1000", "0", **on_gpu(world, "CUDA")).stdout, "cudaSuccess\n", "the output")
+    seen = counted(phases(world)["guards"])
+    equal((seen["download"], seen["wait"]), (0, 10), f"a loop with loaded indices: {seen}")
+    for place, offset, words in ((1001, 0, "put"), (1001 + 30000, 0, "put"), (1000 + 65536, 0, "put"), (-1, 0, "put"), (-65536, 0, "put"), (0, 1, "add_beside")):
+        said = start(world, "./a.out", "guards", str(place), str(offset), status=1, **on_gpu(world, "CUDA")).stderr
+        expect(f"launch 12 of kernel {words} failed on nvidia:0" in said and ("before" if place < 0 else "past the end of") in said, said)
+
+
+@case
+def copies_overlap_kernels(world: World) -> None:
+    """Each part's kernel follows only its upload, and its download only that kernel. No order of the streams changes a result."""
+    build(world, "traffic.cu")
+    for order in ("own", "others"):
+        for memory in ("registered", "pinned"):
+            ran = start(world, "./a.out", "overlap", memory, MYCEL_FAKE_ORDER=order, **on_gpu(world, "HIP"))
+            equal(ran.stdout, "cudaSuccess\n", f"the output for {memory} memory in the order '{order}'")
+            calls = phases(world)["parts"]
+            expect(counted(calls)["wait"] == 1 and counted(phases(world)["start"])["pin"] == 2, f"{memory}: {calls}")
+    equal([call for call, _ in calls], ["upload"] * 4 + ["follow", "launch"] * 4 + ["follow", "download"] * 4 + ["follow", "wait"], "the calls")
+
+
+@case
+def only_changed_pages_come_back(world: World) -> None:
+    """Of managed memory that isn't the driver's, on one GPU and on two."""
+    build(world, "traffic.cu")
+    for env in ({}, {"MYCEL_FAKE_DEVICES": "2", "MYCEL_SPREAD": "2"}):
+        equal(start(world, "./a.out", "pages", **on_gpu(world, "CUDA") | env).stdout, "cudaSuccess\n", f"the output with {env}")
+        fetched = sum(size for call, size in phases(world)["pages"] if call == "download")
+        expect(fetched <= 20 * 3 * 4096, f"{fetched} bytes for 20 synchronisations with {env}")
 
 
 def check_on_gpu(world: World, on_cores: str, env: dict[str, str]) -> None:

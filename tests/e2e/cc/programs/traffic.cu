@@ -16,6 +16,13 @@ __global__ void tick(int *x) { x[threadIdx.x]++; }
 __global__ void follow(int **rows) { rows[0][threadIdx.x] += 5; }
 
 __global__ void add(float *total, float x) { atomicAdd(total, x); }
+template <class T> __global__ void add_terms(T *totals, const T *terms)
+{
+    atomicAdd(totals + blockIdx.x, terms[blockIdx.x * blockDim.x + threadIdx.x]);
+}
+__global__ void add_beside(float *total, int offset) { atomicAdd(total + offset * (int)threadIdx.x, 1.0f); }
+__global__ void put(char *x, const int *place) { x[*place] = 1; }
+__global__ void triple(int *to, const int *from) { to[blockIdx.x * 64] = 3 * from[blockIdx.x * 64]; }
 __global__ void halve(float *x) { *x /= 2; }
 
 static void expect(bool holds, int line)
@@ -203,13 +210,135 @@ static void add_in_loops()
     cudaMemcpy(&got, total, 4, cudaMemcpyDeviceToHost);
     begin_phase("rest");
     EXPECT(got == (1 << 24) + 100);
+    halve<<<1, 1>>>(total);
+    cudaDeviceSynchronize();
+    begin_phase("solver");
     cudaMemset(total, 0, 4);
     for (int turn = 0; turn < 4; turn++) {
         add<<<2, 32>>>(total, 1);
         halve<<<1, 1>>>(total);
     }
     cudaMemcpy(&got, total, 4, cudaMemcpyDeviceToHost);
+    begin_phase("rest");
     EXPECT(got == 32 + 16 + 8 + 4);
+}
+
+// Prints a hash of sums whose terms cancel, tie, overflow, and are subnormal, infinite or NaN.
+template <class T, class Bits> static void add_hard_terms(int fraction_bits)
+{
+    enum { TOTALS = 300, TERMS = 4 };
+    const Bits sign = (Bits)1 << (8 * sizeof(T) - 1), infinite = (sign - 1) >> fraction_bits;
+    auto random = [state = 1ul]() mutable { return state ^= state << 13, state ^= state >> 7, state ^= state << 17; };
+    std::vector<Bits> bits(TOTALS * TERMS);
+    unsigned long long hash = 0;
+    T *totals, *terms, got[TOTALS];
+    cudaMalloc(&totals, sizeof got);
+    cudaMalloc(&terms, TERMS * sizeof got);
+    for (int turn = 0; turn < 12; turn++) {
+        for (int k = 0; k < TOTALS * TERMS; k += TERMS) {
+            const long edges[] = {0, (long)infinite - 1, (long)(random() % infinite), (long)(random() % infinite)};
+            const long top = edges[random() % 4], steps[] = {0, 1, fraction_bits + 1, (long)(random() % 200)};
+            for (int i = 0; i < TERMS; i++) {
+                const Bits exponent = random() % 100 ? std::max(top - steps[random() % 4], 0L) : infinite;
+                const Bits fraction = random() % 2 ? random() & (((Bits)1 << fraction_bits) - 1) : 0;
+                bits[k + i] = (random() & sign) | exponent << fraction_bits | fraction;
+            }
+            if (random() % 4 == 0) bits[k + 1] = bits[k] ^ sign;
+        }
+        cudaMemcpy(terms, bits.data(), TERMS * sizeof got, cudaMemcpyHostToDevice);
+        if (turn % 3) cudaMemset(totals, 0, sizeof got);
+        add_terms<<<TOTALS, TERMS>>>(totals, terms);
+        cudaMemcpy(got, totals, sizeof got, cudaMemcpyDeviceToHost);
+        for (const T x : got) {
+            Bits word = 1;
+            if (x == x) memcpy(&word, &x, sizeof x);
+            hash = (hash ^ hash >> 29) * 0x9e3779b97f4a7c15 + word;
+        }
+    }
+    printf("%016llx\n", hash);
+}
+
+// The last launch writes that byte of an array of 1001, or adds so many floats beside a total.
+static void write_by_index(int last_place, int last_offset)
+{
+    char *x;
+    int *place;
+    float *total;
+    cudaMalloc(&x, 1001);
+    cudaMalloc(&place, 4);
+    cudaMalloc(&total, 4);
+    for (int turn = 0; turn < 12; turn++) {
+        const int chosen = turn < 11 ? 100 * turn : last_place;
+        if (turn == 2) begin_phase("guards");
+        cudaMemcpy(place, &chosen, 4, cudaMemcpyHostToDevice);
+        put<<<1, 1>>>(x, place);
+        add_beside<<<1, 2>>>(total, turn < 11 ? 0 : last_offset);
+        cudaDeviceSynchronize();
+    }
+    begin_phase("rest");
+}
+
+// Parts go up, are computed and come down. Later turns reuse all buffers without a wait, also for one another's jobs.
+static void overlap_copies(bool registers)
+{
+    enum { PART = 1 << 17, PARTS = 4, ALL = PART * PARTS, SIZE = PART * sizeof(int) };
+    std::vector<int> plain(2 * ALL + 3);
+    int *in = &plain[3], *out = in + ALL, *x, *y;
+    if (registers) cudaHostRegister(in, PARTS * SIZE, 0), cudaHostRegister(out, PARTS * SIZE, 0);
+    if (!registers) cudaMallocHost(&in, PARTS * SIZE), cudaMallocHost(&out, PARTS * SIZE);
+    cudaMalloc(&x, PARTS * SIZE);
+    cudaMalloc(&y, PARTS * SIZE);
+    for (int turn = 0; turn < 2; turn++) {
+        for (int i = 0; i < ALL; i++) in[i] = i + turn;
+        if (turn) begin_phase("parts");
+        for (int at = 0; at < ALL; at += PART) cudaMemcpyAsync(x + at, in + at, SIZE, cudaMemcpyHostToDevice);
+        for (int at = 0; at < ALL; at += PART) triple<<<PART / 64, 1>>>(y + at, x + at);
+        for (int at = 0; at < ALL; at += PART) cudaMemcpyAsync(out + at, y + at, SIZE, cudaMemcpyDeviceToHost);
+        cudaDeviceSynchronize();
+        for (int i = 0; i < ALL; i++) EXPECT(out[i] == (i % 64 ? 0 : 3 * (i + turn)));
+    }
+    begin_phase("rest");
+    for (int at = 0; at < ALL; at += PART) {
+        cudaMemcpyAsync(x, in + at, SIZE, cudaMemcpyHostToDevice);
+        cudaMemsetAsync(y, 1, SIZE);
+        triple<<<PART / 64, 1>>>(y, x);
+        cudaMemcpyAsync(out + at, y, SIZE, cudaMemcpyDeviceToHost);
+        cudaMemcpyAsync(in + at, y + PART, SIZE, cudaMemcpyDeviceToHost);
+    }
+    cudaDeviceSynchronize();
+    for (int i = 0; i < ALL; i++) EXPECT(out[i] == (i % 64 ? 0x01010101 : 3 * (i + 1)));
+    for (int i = 0; i < ALL; i++) EXPECT(in[i] == (i % 64 ? 0 : 3 * (PART + i % PART + 1)));
+
+    // A new array is cleared before its upload, and the runtime itself overwrites a source only after that.
+    cudaFree(x);
+    cudaMalloc(&x, 2 * SIZE);
+    cudaMemcpyAsync(x, out, SIZE, cudaMemcpyHostToDevice);
+    cudaMemcpyAsync(out, in, SIZE, cudaMemcpyHostToHost);
+    cudaMemcpy(in, x, SIZE, cudaMemcpyDeviceToHost);
+    for (int i = 0; i < PART; i++) EXPECT(in[i] == (i % 64 ? 0x01010101 : 3 * (i + 1)));
+    if (registers) cudaHostUnregister(in), cudaHostUnregister(out);
+}
+
+// Each launch may write anywhere, and changes one byte. The host changes others in between, also back to old values.
+static void change_few_pages()
+{
+    enum { SIZE = 800001 };
+    std::vector<char> expected(SIZE);
+    char *x;
+    int *place;
+    cudaMallocManaged(&x, SIZE);
+    cudaMalloc(&place, 4);
+    for (int turn = 0; turn < 22; turn++) {
+        const int chosen = turn == 9 ? SIZE - 1 : turn / 2 * 70001;
+        if (turn == 2) begin_phase("pages");
+        cudaMemcpy(place, &chosen, 4, cudaMemcpyHostToDevice);
+        put<<<1, 1>>>(x, place);
+        cudaDeviceSynchronize();
+        expected[chosen] = 1;
+        EXPECT(!memcmp(x, expected.data(), SIZE));
+        x[chosen] = expected[chosen] = turn % 2 * 7;
+    }
+    begin_phase("rest");
 }
 
 int main(int, char **words)
@@ -219,5 +348,9 @@ int main(int, char **words)
     if (!strcmp(words[1], "stray")) leave_managed_memory();
     if (!strcmp(words[1], "waits")) wait_in_loops();
     if (!strcmp(words[1], "sums")) add_in_loops();
+    if (!strcmp(words[1], "terms")) add_hard_terms<float, unsigned>(23), add_hard_terms<double, unsigned long>(52);
+    if (!strcmp(words[1], "guards")) write_by_index(atoi(words[2]), atoi(words[3]));
+    if (!strcmp(words[1], "overlap")) overlap_copies(!strcmp(words[2], "registered"));
+    if (!strcmp(words[1], "pages")) change_few_pages();
     puts(cudaGetErrorName(cudaDeviceSynchronize()));
 }
