@@ -58,13 +58,14 @@ def compile_by_nvrtc(tools: Path, architecture: str) -> bytes:
     return text.value
 
 
-def compile_by_mycel(binary: str, flags: list[str], folder: Path) -> dict[str, bytes]:
+def compile_by_mycel(binary: str, flags: list[str], architecture: str, folder: Path) -> dict[str, bytes]:
     """Each kernel has a cache of its own, which then holds its image."""
     folder.mkdir()
     subprocess.run([binary, "cc", *flags, SOURCE, "-o", folder / "program"], check=True)
     images = {}
     for kernel in KERNELS:
-        env = {"MYCEL_ON": "gpu", "MYCEL_FAKE_DEVICES": "1", "MYCEL_CUDA_LIBRARY": f"{ROOT}/zig-out/tests/libfakegpu.so", "XDG_CACHE_HOME": str(folder / kernel)}
+        env = {"MYCEL_ON": "gpu", "MYCEL_FAKE_DEVICES": "1", "MYCEL_CUDA_LIBRARY": f"{ROOT}/zig-out/tests/libfakegpu.so",
+               "MYCEL_FAKE_CAPABILITY": architecture.removeprefix("sm_"), "XDG_CACHE_HOME": str(folder / kernel)}
         subprocess.run([folder / "program", kernel], env=os.environ | env, check=True)
         files = (folder / kernel / "mycel" / "kernels").iterdir()
         found = (re.search(rb"\.version \S+\s+\.target sm_[^\0]*", file.read_bytes()) for file in files)
@@ -126,8 +127,9 @@ def measure(parser: argparse.ArgumentParser, words: list[str]) -> None:
     args = parser.parse_args(words)
     tools = install(args.packages)
     with tempfile.TemporaryDirectory() as temporary:
-        ours = {name: compile_by_mycel(args.binary, flags, Path(temporary, name)) for name, flags in (("native", ["--native"]), ("fused", ["--fuse"]), ("apart", []))}
         for architecture in args.arch:
+            ours = {name: compile_by_mycel(args.binary, flags, architecture, Path(temporary, name + architecture))
+                    for name, flags in (("native", ["--native"]), ("fused", ["--fuse"]), ("apart", []))}
             theirs = compile_by_nvrtc(tools, architecture)
             print(f"\n{architecture}\n")
             print_head("kernel", "NVRTC", "`--native`", "ratio", "`--fuse`", "ratio", "neither", "ratio")

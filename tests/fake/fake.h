@@ -29,6 +29,7 @@
 //   MYCEL_FAKE_TRACE=FILE        gets a line "DEVICE CALL NUMBER" for each alloc, managed, map, unmap, pin, unpin,
 //                                upload, download, copy and scan with its bytes, each user's launch and each helper
 //                                kernel with its blocks, and `follow` where a stream waits for another
+//   MYCEL_FAKE_FIRST_BLOCKS=1    .. and, as of device 0, the `first` block of each user's launch when it runs
 //   MYCEL_FAKE_GFX942=PROGRAM    AMD's side takes only gfx942, and this emulator (gfx942/README.md) executes the code
 //                                objects, users' and mycel's. Without it, that side runs the kernels' source
 //   MYCEL_FAKE_GFX942_COUNTS=FILE   gets a line "KERNEL INSTRUCTIONS SIMULATED" for each launch there: all that its

@@ -175,7 +175,10 @@ bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned b
     kernel->grid.parameters = &call;
     memcpy(kernel->grid.blocks, grid, sizeof kernel->grid.blocks);
     memcpy(kernel->grid.threads, block, sizeof kernel->grid.threads);
-    if (!user_kernel_helper_size(function)) forge_answer();
+    if (!user_kernel_helper_size(function)) {
+        forge_answer();
+        if (getenv("MYCEL_FAKE_FIRST_BLOCKS")) system_trace(0, "first", call.first_block);
+    }
     if (kernel->code_object)
         return gfx942_launch(kernel->code_object, grid, block, dynamic_bytes, parameters, sizeof(struct kernel_call));
     const struct kernel_table *table = (void *)(uintptr_t)call.values[KERNEL_VALUE_TABLE];

@@ -5,7 +5,7 @@
 //               doesn't compile whole, that is the cut text: it goes to LLVM's text without optimisation (signature.h)
 //   usage       source and entry to LLVM's text (usage.h)
 //   convergence if threads wait for each other on a GPU: as for the vectoriser, to LLVM's text (barriers.h)
-//   NVIDIA      source and entry to PTX, perhaps by way of LLVM's text (gpu_code.h)
+//   NVIDIA      source and entry to LLVM's text; rewrite (gpu_code.h, strided_loops.h, nvidia_instructions.h); to PTX
 //   AMD, plain  source and entry to an object; link. For AMD perhaps by way of LLVM's text, too
 //   vectorised  source and entry to LLVM's text; rewrite (lanes.h); to an object; link. If that is refused: plain
 //   interim     as plain, but no loop is unrolled (interim.h). Nor is one in a large kernel's traced image
@@ -29,9 +29,10 @@
 #include "hip/user/ir/dynamic_memory.h"
 #include "hip/user/passes/gpu_code.h"
 #include "hip/user/passes/marks.h"
+#include "hip/user/passes/nvidia_instructions.h"
 #include "hip/user/passes/races.h"
+#include "hip/user/passes/strided_loops.h"
 #include "hip/user/passes/translation.h"
-#include "hip/user/passes/wide_copies.h"
 #include "hip/user/vectoriser/lanes.h"
 
 static const char gpu_flags[] = "--cuda-device-only -nogpuinc -fuse-cuid=none";
@@ -126,15 +127,9 @@ static bool widens_halves(const struct compilation *c)
     return c->module.data && ir_find((const char *)c->module.data, "@mycel_link_half_widen");
 }
 
-// A grid-stride loop needs several loads in flight to fill the memory's bandwidth. LLVM unrolls it only if it may spend a
-// division on the number of iterations, which it knows only where an int doesn't overflow.
-#define UNROLLS_STRIDES " -mllvm -scev-cheap-expansion-budget=32"
-
-static const char *native_flags(const struct compilation *c)
+static const char *flushing_flags(const struct compilation *c)
 {
-    const unsigned native = kernel_request_native(c->request);
-    if (native & MODULE_FLUSHES) return UNROLLS_STRIDES " -Xclang -fdenormal-fp-math-f32=preserve-sign";
-    return native ? UNROLLS_STRIDES : "";
+    return kernel_request_native(c->request) & MODULE_FLUSHES ? " -Xclang -fdenormal-fp-math-f32=preserve-sign" : "";
 }
 
 static enum core_err compile_for_gpu(struct compilation *c, int row, struct recipe r, struct slice *code)
@@ -151,7 +146,7 @@ static enum core_err compile_for_gpu(struct compilation *c, int row, struct reci
 
 static enum core_err compile_nvidia(struct compilation *c, int row, struct slice *code)
 {
-    char source[FLAGS_SIZE / 4], module[FLAGS_SIZE / 4], both[FLAGS_SIZE / 4];
+    char source[FLAGS_SIZE / 4], module[FLAGS_SIZE / 4], both[FLAGS_SIZE / 4], flags[FLAGS_SIZE];
     snprintf(source, sizeof source, "-x cuda --cuda-gpu-arch=%s %s -DMYCEL_WARPS=%u", kernel_targets[row].name,
              gpu_flags, c->convergence.warps);
     snprintf(module, sizeof module, "--target=nvptx64-nvidia-cuda -march=%s", kernel_targets[row].name);
@@ -159,17 +154,14 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
     const uint32_t capability = kernel_targets[row].capability;
     const int version = capability >= 90 ? 78 : capability >= 80 ? 70 : 63;
     snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx%d %s%s",
-             version, inline_all, native_flags(c));
-    const bool widens = widens_halves(c), copies = kernel_may_copy_widely(c->module);
-    const struct recipe r = {source, module, both, widens || copies ? "-S -emit-llvm" : "-S", waits(&c->needs), false, false};
+             version, inline_all, flushing_flags(c));
+    snprintf(flags, sizeof flags, "-x ir %s %s %s -Xclang -disable-llvm-passes -S", module, both, language_flags);
+    const struct recipe r = {source, module, both, "-S -emit-llvm", waits(&c->needs), false, false};
     enum core_err err = compile_for_gpu(c, row, r, code);
-    if (!err && widens) err = rewrite(kernel_gpu_resolve_halves, code);
-    if (!err && copies) err = rewrite(kernel_copies_widen, code);
-    if (!err && (widens || copies)) {
-        char flags[FLAGS_SIZE];
-        snprintf(flags, sizeof flags, "-x ir %s %s %s -Xclang -disable-llvm-passes -S", module, both, language_flags);
-        err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
-    }
+    if (!err && widens_halves(c)) err = rewrite(kernel_gpu_resolve_halves, code);
+    if (!err) err = rewrite(kernel_strided_loops_unroll, code);
+    if (!err) err = rewrite(kernel_nvidia_choose_instructions, code);
+    if (!err) err = pass(c, row, TOOLCHAIN_CLANG, flags, code);
     if (err) return err;
     code->size++;
     if (!kernel_ptx_has_calls(*code)) return kernel_ptx_correct(code);
@@ -189,7 +181,7 @@ static enum core_err compile_amd(struct compilation *c, int row, struct slice *c
     snprintf(module, sizeof module, "--target=amdgcn-amd-amdhsa -mcpu=%s", target);
     const bool is_generic = strstr(target, "generic");  // not LLVM's text
     snprintf(both, sizeof both, "-O3 -nogpulib -mcode-object-version=%d -mllvm -amdgpu-function-calls=false %s%s",
-             is_generic ? 6 : 5, inline_all, native_flags(c));
+             is_generic ? 6 : 5, inline_all, flushing_flags(c));
     const bool merges = c->needs.barriers && c->convergence.wave_most < (ir_starts(target, "gfx9") ? 64u : 32u);
     const bool widens = widens_halves(c), is_corrected = merges || c->needs.divides || widens;
     const struct recipe r = {source,           module, both, is_corrected ? "-S -emit-llvm" : object,

@@ -13,7 +13,7 @@ static const char dynamic_memory[] = DYNAMIC_MEMORY;
 static const char linkages[] = "internal private linkonce linkonce_odr weak weak_odr available_externally external "
                                "hidden protected dso_local amdgpu_kernel";
 static const char loose_rounding[] = "contract reassoc fast arcp afn nnan ninf nsz";
-static const char native_flags[] = "contract nsw afn mustprogress";
+static const char native_flags[] = "contract nsw afn";
 
 // ---- text ----
 
@@ -331,8 +331,8 @@ static void write_function(struct extraction *x, uint32_t first)
         const uint64_t size = ir_size(m, ir_word(m, &rest));
         head = ir_format(m, "%.*s noalias readonly dereferenceable(%" PRIu64 "%s", (int)(at - head), head, size, rest);
     }
-    fprintf(x->to, "define internal %s %sconvergent %snounwind {\n", head,
-            first == x->kernel->line ? "" : "alwaysinline ", x->kernel->native ? "mustprogress " : "");
+    fprintf(x->to, "define internal %s %sconvergent nounwind {\n", head,
+            first == x->kernel->line ? "" : "alwaysinline ");
     // Behind the allocas, which the inliner only takes as fixed at the top of the function.
     for (uint32_t k = 1; k < end - first; k++) {
         if (!body[k]) continue;

@@ -31,7 +31,7 @@
 
 #define MODULE_SIZE_OF_LAUNCH UINT32_MAX  // for module_place: each launch gives the size of `extern __shared__`
 
-// A native module keeps the flags `contract` and `nsw` for GPUs, and its text for processors has neither.
+// A native module keeps the flags `contract`, `afn` and `nsw` for GPUs, and its text for processors has none.
 enum module_native {
     MODULE_IS_NATIVE = 1,
     MODULE_DIVIDES_QUICKLY = 2,  // floats, in the user's code

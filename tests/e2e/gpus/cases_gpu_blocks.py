@@ -9,9 +9,9 @@ from support.kernels.gfx942 import on_gfx942
 
 COVERS = ("hip/user/analysis/shared_sums.c", "hip/user/device/sums.inc", "hip/user/device/link.inc",
           "hip/user/formats/bundle.c", "hip/gpu/gpu_module.c", "hip/launcher/gpu_session.c",
-          "hip/launcher/gpu_list.c", "tests/fake/ptx2c.py")
+          "hip/launcher/gpu_list.c", "hip/user/passes/strided_loops.c", "hip/user/passes/nvidia_instructions.c", "tests/fake/ptx2c.py")
 MAIN_CASES = ()
-GATE_CASES = ("a_card_gets_its_target_and_its_shared_memory", "shared_sums_take_no_lock")
+GATE_CASES = ("a_card_gets_its_target_and_its_shared_memory", "shared_sums_take_no_lock", "strided_loops_keep_their_turns")
 
 TILE = """__global__ void turn(int64_t *sum, int count) {
     extern __shared__ int tile[];
@@ -89,3 +89,12 @@ def shared_memory_runs_as_gfx942(world: World) -> None:
     with on_gfx942(world) as env:
         equal(start(world, "./a.out", "large", str(60 << 10), **env).stdout, f"{60 << 8}\n", "the output for 60 KiB")
         equal(list(map(float, start(world, "./a.out", "doubles", **env).stdout.split())), exact_sums(64, 1), "the sums")
+
+
+@case
+def strided_loops_keep_their_turns(world: World) -> None:
+    """Their loads go four at a time, and a float4 moves as a whole. g++ runs the same loops."""
+    build(world, "strides.cu")
+    equal(start(world, "./a.out", **on_card(world, 90)).stdout, "", "the threads that differ")
+    (image,) = cached_images(world)
+    expect(b"ld.global.v4" in image and b"st.global.v4" in image, "the accesses of 16 bytes")

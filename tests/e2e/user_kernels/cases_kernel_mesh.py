@@ -273,18 +273,19 @@ def kernels_from_python_and_c(world: World) -> None:
 
 @case
 def a_lent_gpu_has_a_slice_ahead(world: World) -> None:
-    """Whenever its launcher waits, another slice is queued, also between batches. Only the parts' sums leave it."""
+    """Whenever its launcher waits, another slice is queued, also between batches."""
     first = world.founder()
     gpu = gpu_lender(world, first, "red", "HIP", "--lend-gpu", MYCEL_FAKE_LATE="1", MYCEL_FAKE_BLOCK_US="2000",
-                     MYCEL_FAKE_TRACE="/tmp/trace")
+                     MYCEL_FAKE_TRACE="/tmp/trace", MYCEL_FAKE_FIRST_BLOCKS="1")
     source = world.file("sum.hip", "__global__ void k(int64_t *sum) { atomicAdd(sum, mycel_index()); }")
     done = first.json("kernel", "run", source, "--grid", "4096", "--block", "32", "sum=sum:1", "--on", "gpu")
     equal(done["results"]["sum"], [sum(range(4096 * 32))], "the sum")
     (trace,) = Path(gpu.home).rglob("trace")
     calls = [(call, int(number)) for _, call, number in map(str.split, trace.read_text().splitlines())]
     in_flight = list(itertools.accumulate((call == "launch") - (call == "await") for call, _ in calls))
-    idle = sum(call == "await" and not count for (call, _), count in zip(calls, in_flight, strict=True))
-    launches = [number for call, number in calls if call == "launch"]
-    # It idles only where the parts behind a batch are done already: at the grid's end, and after each jump.
-    expect(max(in_flight) == 2 and 4 * idle < len(launches), f"{idle} pauses for {launches}")
+    launches, firsts = ([number for call, number in calls if call == name] for name in ("launch", "first"))
+    queued = [count for (call, _), count in zip(calls, in_flight, strict=True) if call == "launch"]
+    # It pauses only for a jump: where the grid ends, or where the parts behind a batch are done already.
+    pauses = [at for k, at in enumerate(firsts) if k and queued[k] == 1 and at == firsts[k - 1] + launches[k - 1]]
+    equal((max(queued), pauses), (2, []), "the most slices in flight, and the blocks in front of which it has paused")
     expect(sum(launches) == 4096 and max(launches) <= 100, f"each block runs once, in slices of 200 ms: {launches}")

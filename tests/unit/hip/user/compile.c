@@ -88,7 +88,9 @@ static uint8_t descriptor_byte(struct slice code, size_t at)
 
 static void ptx_keeps_to_ieee(const char *ptx)
 {
-    require_words(ptx, ".version 6.3");
+    // Each is the oldest version that has the target, so no card needs a newer driver for it.
+    const char *before_hopper = strstr(ptx, ".target sm_80") ? ".version 7.0" : ".version 6.3";
+    require_words(ptx, strstr(ptx, ".target sm_90") ? ".version 7.8" : before_hopper);
     require_words(ptx, ".entry " KERNEL_ENTRY "(");
     require_words(ptx, "mycel_kernel_param_0[272]");
     assert_int_equal(offsetof(struct kernel_call, grid), 272);

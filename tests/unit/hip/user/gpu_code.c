@@ -168,12 +168,21 @@ static void only_wider_registers_get_a_mask(void **state)
     free(text);
 }
 
+static void loops_with_a_stride_have_four_loads_in_flight(void **state)
+{
+    struct slice ptx = image_of("sm_75", "unsigned x = 0; for (int i = t; i < n; i += gridDim.x) x += v[i]; v[t] = x;");
+    assert_int_equal(count_in_ptx(ptx, "ld.global.b32") + count_in_ptx(ptx, "ld.global.u32"), 4 + 1);
+    ptx = image_of("sm_75", "unsigned x = 0; _Pragma(\"unroll 1\") for (int i = t; i < n; i += 9) x += v[i]; v[t] = x;");
+    assert_int_equal(count_in_ptx(ptx, "ld.global.b32") + count_in_ptx(ptx, "ld.global.u32"), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_store_takes_the_low_bytes_of_a_float_register),
         cmocka_unit_test(only_wider_registers_get_a_mask),
         cmocka_unit_test(a_shuffle_of_a_whole_warp_is_one_instruction),
+        cmocka_unit_test(loops_with_a_stride_have_four_loads_in_flight),
         cmocka_unit_test(a_wave_has_one_barrier_where_its_threads_part),
         cmocka_unit_test(amds_division_and_shuffle_rely_on_no_luck),
         cmocka_unit_test(the_loop_of_one_barrier_keeps_a_threads_course),

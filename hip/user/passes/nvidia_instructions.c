@@ -1,4 +1,4 @@
-#include "hip/user/passes/wide_copies.h"
+#include "hip/user/passes/nvidia_instructions.h"
 
 #include <stdlib.h>
 
@@ -7,18 +7,12 @@
 enum { WIDTH = 16, COPIED_MOST = 4 * WIDTH };
 enum { TO, FROM, SIZE, IS_VOLATILE };  // the arguments of all three intrinsics; FROM of a memset is its byte
 
-bool kernel_may_copy_widely(struct slice module)
-{
-    for (const char *at = (const char *)module.data; at && (at = ir_behind(at, "call void "));)
-        if (ir_starts(at, "@llvm.mem") && ir_starts(ir_behind(at, "("), "ptr align 16 ")) return true;
-    return false;
-}
-
 // 0: it is no such copy.
 static uint64_t count_pieces(struct ir *m, const struct ir_instruction *i)
 {
     const char *name = ir_among(i->op, "call") ? ir_intrinsic(m, i->detail) : "";
     if (!ir_among(name, "memcpy memmove memset") || !ir_among(i->operands[IS_VOLATILE].text, "false")) return 0;
+    if (!ir_starts(i->operands[TO].type, "ptr")) return 0;  // as before Clang 15
     const struct ir_operand *from = &i->operands[FROM];
     const bool is_source_fit = ir_among(name, "memset") ? ir_among(from->text, "0") : from->alignment >= WIDTH;
     const uint64_t size = strtoull(i->operands[SIZE].text, NULL, 10);
@@ -48,7 +42,7 @@ static void write_copy(struct ir *m, FILE *to, uint32_t line, const struct ir_in
     }
 }
 
-static void write_widened(struct ir *m, FILE *to, const void *context)
+static void write_module(struct ir *m, FILE *to, const void *context)
 {
     (void)context;
     for (uint32_t line = 0; line < m->count; line++) {
@@ -56,12 +50,15 @@ static void write_widened(struct ir *m, FILE *to, const void *context)
         const uint64_t pieces = count_pieces(m, &i);
         if (pieces)
             write_copy(m, to, line, &i, pieces);
+        else if (ir_among(i.detail, "@llvm.fptosi.sat.i32.f32 @llvm.fptoui.sat.i32.f32"))
+            fprintf(to, "  %s = call i32 asm \"cvt.rzi.%c32.f32 $0, $1;\", \"=r,f\"(float %s) nounwind readnone\n", i.name,
+                    ir_starts(i.detail, "@llvm.fptosi") ? 's' : 'u', i.operands->text);
         else
             fprintf(to, "%s\n", m->lines[line]);
     }
 }
 
-enum core_err kernel_copies_widen(struct slice module, struct slice *text)
+enum core_err kernel_nvidia_choose_instructions(struct slice module, struct slice *text)
 {
-    return ir_rewrite(module, write_widened, NULL, text);
+    return ir_rewrite(module, write_module, NULL, text);
 }
