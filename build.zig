@@ -73,6 +73,7 @@ pub const Context = struct {
         const files = if (c.libmycel == null) sources.plainFilesOf(b, module) else client.filesOutside(b, module);
         sources.addFiles(b, root, module, files, if (module.light) c.lightFlags() else c.flags(), c.optimize != .Debug and !(c.tsan and sources.full(b)));
         if (module.images) root.addObjectFile(c.images);
+        if (module.helpers and c.libmycel == null) root.addObjectFile(gpu.helpers(b, c.target.result.cpu.arch));
         if (module.page) root.addObjectFile(c.page);
         if (module.toolkit) root.addObjectFile(toolkit.object(b, c.target.result.cpu.arch));
         if (module.runner) root.addObjectFile(sandbox_runner.object(b, c.target));
@@ -302,7 +303,7 @@ pub fn build(b: *std.Build) void {
     if (b.option([]const u8, "aarch64", "Folder with Debian's arm64 libraries (build/setup.sh), for zig build aarch64")) |sysroot|
         aarch64(b, b.step("aarch64", "Kernels, sums and training on aarch64, by qemu-user"), sysroot, sources.full(b), only);
 
-    const held = clang.Held{ .images = images, .page = live_page, .runner = sandbox_runner.object(b, target), .toolkit = toolkit.object(b, target.result.cpu.arch) };
+    const held = clang.Held{ .images = images, .helpers = gpu.helpers(b, target.result.cpu.arch), .page = live_page, .runner = sandbox_runner.object(b, target), .toolkit = toolkit.object(b, target.result.cpu.arch) };
     clang.tests(b, b.step("asan", "Unit tests under ASan and UBSan"), .asan, only, tiers, held, fake_driver);
     clang.wholeProgram(b, b.step("asan-program", "The program with ASan and UBSan, into zig-out/tests"), .asan, mainOf(&c), held);
     const coverage = b.step("coverage", "Unit tests and the program, counting the lines that they run (tests/coverage.py)");

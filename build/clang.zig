@@ -23,7 +23,7 @@ const without_coverage = [_][]const u8{ "llm/hip/cpu/", "bench/", "tests/unit/",
 const of_wide = [_][]const u8{ "-fsanitize=address", "-fno-omit-frame-pointer" };
 
 /// Objects that modules hold beside their sources.
-pub const Held = struct { images: std.Build.LazyPath, page: std.Build.LazyPath, runner: std.Build.LazyPath, toolkit: std.Build.LazyPath };
+pub const Held = struct { images: std.Build.LazyPath, helpers: std.Build.LazyPath, page: std.Build.LazyPath, runner: std.Build.LazyPath, toolkit: std.Build.LazyPath };
 
 const Objects = struct {
     b: *std.Build,
@@ -74,6 +74,7 @@ const Objects = struct {
             list.append(b.allocator, object) catch @panic("OOM");
         }
         if (m.images) list.append(b.allocator, o.held.images) catch @panic("OOM");
+        if (m.helpers) list.append(b.allocator, o.held.helpers) catch @panic("OOM");
         if (m.runner) list.append(b.allocator, o.held.runner) catch @panic("OOM");
         if (m.toolkit) list.append(b.allocator, o.held.toolkit) catch @panic("OOM");
         if (m.page) list.append(b.allocator, o.held.page) catch @panic("OOM");

@@ -3,6 +3,7 @@
 //! Our own programs link the static one, too, so that each source is compiled once.
 const std = @import("std");
 const build = @import("../build.zig");
+const gpu = @import("gpu.zig");
 const layers = @import("layers.zig");
 const sources = @import("sources.zig");
 const system = @import("system.zig");
@@ -132,6 +133,7 @@ fn rootOf(c: *build.Context, flags: []const []const u8, strip: bool) *std.Build.
             if (sources.contains(&single_files, file)) root.addCSourceFile(.{ .file = b.path(file), .flags = own });
         }
     }
+    root.addObjectFile(gpu.helpers(b, c.target.result.cpu.arch));
     root.addCSourceFile(.{ .file = sources.stampOf(b, &(own_folders ++ .{ "client", "core", "gossip/reduce", "hip", "hip/gpu", "hip/launcher", "hip/user/cpu", "hip/user/device", "hip/user/formats", "hip/user/ir", "hip/user/analysis", "hip/user/passes", "hip/user/compiler", "sched", "hip/toolkit/include" })), .flags = flags });
     return root;
 }

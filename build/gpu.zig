@@ -49,8 +49,8 @@ const targets = [_]Target{
 /// What the images hold. A GPU is usable if its driver accepts one, so the runtime alone carries an empty kernel.
 pub const Kernels = enum { model, probe };
 
-/// The target's assembly. -ffp-contract=off: a fused multiply-add is written as one or isn't one (docs/specs/numerics.md).
-fn compile(b: *std.Build, kernels: Kernels, target: Target) std.Build.LazyPath {
+/// The command that compiles a source to the target's assembly. -ffp-contract=off: a fused multiply-add is written as one or isn't one (docs/specs/numerics.md).
+fn compiler(b: *std.Build, source: []const u8, target: Target) *std.Build.Step.Run {
     const include = b.pathJoin(&.{ b.graph.zig_lib_directory.path orelse ".", "include" });
     const run = b.addSystemCommand(&.{ b.graph.zig_exe, "clang", "-x", if (target.amd) "hip" else "cuda" });
     run.setName(b.fmt("kernels for {s}", .{target.name}));
@@ -63,7 +63,12 @@ fn compile(b: *std.Build, kernels: Kernels, target: Target) std.Build.LazyPath {
     if (!target.amd) run.addArg("--cuda-path=/nonexistent");
     run.addPrefixedDirectoryArg("-I", b.path("."));
     run.addArg("-S");
-    run.addFileArg(b.path(if (kernels == .model) "llm/hip/gpu/kernels/kernels.hip" else "hip/gpu/probe.hip"));
+    run.addFileArg(b.path(source));
+    return run;
+}
+
+fn compile(b: *std.Build, kernels: Kernels, target: Target) std.Build.LazyPath {
+    const run = compiler(b, if (kernels == .model) "llm/hip/gpu/kernels/kernels.hip" else "hip/gpu/probe.hip", target);
     if (kernels == .model) {
         for (sources.filesIn(b, "llm/hip/gpu/kernels", ".h")) |file| run.addFileInput(b.path(b.fmt("llm/hip/gpu/kernels/{s}", .{file})));
         for ([_][]const u8{ "llm/hip/gpu/gpu_args.h", "llm/hip/kernels.h", "llm/hip/weight.h", "hip/polynomial.h", "llm/hip/kept.h", "llm/hip/kept_round.h", "llm/hip/grids.h" }) |file| run.addFileInput(b.path(file));
@@ -71,6 +76,21 @@ fn compile(b: *std.Build, kernels: Kernels, target: Target) std.Build.LazyPath {
     run.addArg("-o");
     const assembly = run.addOutputFileArg(b.fmt("{s}.s", .{target.name}));
     return if (target.amd or kernels == .probe) assembly else masked(b, assembly, target);
+}
+
+/// The object with libmycel's helper kernels, as PTX for the oldest target. python/wheel_builder.py makes the same.
+pub fn helpers(b: *std.Build, arch: std.Target.Cpu.Arch) std.Build.LazyPath {
+    const kernels = compiler(b, "hip/arrays/gpus/gpu_helpers.hip", targets[0]);
+    for ([_][]const u8{ "hip/arrays/gpus/gpu_helper_args.h", "hip/user/device/address_table.h", "hip/user/device/sums.inc" }) |file| kernels.addFileInput(b.path(file));
+    kernels.addArg("-o");
+    const ptx = kernels.addOutputFileArg("gpu_helpers.ptx");
+    const run = b.addSystemCommand(&.{ b.graph.zig_exe, "clang", "-c", b.fmt("--target={s}-linux-gnu", .{@tagName(arch)}) });
+    run.setName("helper kernels");
+    run.addPrefixedDirectoryArg("-I", ptx.dirname());
+    run.addFileInput(ptx);
+    run.addFileArg(b.path("build/gpu_helpers.S"));
+    run.addArg("-o");
+    return run.addOutputFileArg("gpu_helpers.o");
 }
 
 /// PTX without the stores that NVIDIA's compiler gets wrong (hip/user/passes/ptx_stores.h).

@@ -22,6 +22,8 @@ pub const Module = struct {
     light: bool = false,
     /// Holds the GPUs' images (build/gpu.zig).
     images: bool = false,
+    /// Holds libmycel's helper kernels (build/gpu.zig).
+    helpers: bool = false,
     /// Holds the live page (build/page.zig).
     page: bool = false,
     /// Holds the first process of reused sandboxes (build/runner.zig).
@@ -75,7 +77,7 @@ pub const runtime = [_]Module{
     // Arrays that kernels change: the queues of libmycel, and their holders on a mesh.
     .{ .name = "hip/arrays/common", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/arrays/cores", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
-    .{ .name = "hip/arrays/gpus", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/common", "hip/arrays/cores" }, .libs = &.{ "m", "pthread" } },
+    .{ .name = "hip/arrays/gpus", .threads = true, .helpers = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/device", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/common", "hip/arrays/cores" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/arrays/keeper", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/arrays/holder", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/launcher", "hip/arrays/common", "hip/arrays/cores", "hip/arrays/gpus" }, .libs = &.{ "m", "pthread" } },
     .{ .name = "hip/arrays/leader", .threads = true, .sees = &.{ "core", "client", "gossip/reduce", "sched", "hip", "hip/user/formats", "hip/user/cpu", "hip/user/analysis", "hip/user/compiler", "hip/launcher", "hip/arrays/common" }, .libs = &.{ "m", "pthread" } },

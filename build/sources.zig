@@ -180,7 +180,7 @@ fn linkHeaders(b: *std.Build, place: []const u8, folder: []const u8, hidden: []c
     var it = from.iterate();
     while (it.next(io) catch @panic("cannot list a header folder")) |entry| {
         const header = std.mem.endsWith(u8, entry.name, ".h") or std.mem.endsWith(u8, entry.name, ".def") or
-            std.mem.endsWith(u8, entry.name, ".inc") or std.mem.endsWith(u8, entry.name, ".ptx");
+            std.mem.endsWith(u8, entry.name, ".inc");
         if (entry.kind != .file or !header) continue;
         const path = b.pathJoin(&.{ folder, entry.name });
         if (contains(hidden, path)) {
@@ -234,7 +234,7 @@ fn hashOf(b: *std.Build, folder: []const u8) u64 {
     const known = hashes.getOrPut(b.allocator, folder) catch @panic("OOM");
     if (known.found_existing) return known.value_ptr.*;
     var key = std.hash.Wyhash.init(0);
-    for ([_][]const u8{ ".h", ".def", ".inc", ".hip", ".ptx" }) |suffix| for (filesIn(b, folder, suffix)) |file| {
+    for ([_][]const u8{ ".h", ".def", ".inc", ".hip" }) |suffix| for (filesIn(b, folder, suffix)) |file| {
         const path = b.pathJoin(&.{ folder, file });
         key.update(path);
         key.update(textOf(b, path));

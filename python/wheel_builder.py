@@ -12,6 +12,7 @@ If the program can't be compiled, the wheel has the rest, and the reason in myce
 import base64
 import contextlib
 import hashlib
+import importlib
 import os
 import pathlib
 import platform
@@ -32,6 +33,10 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent
 FLAGS = ("-std=gnu11", "-D_GNU_SOURCE", "-O2", "-fPIC", "-ffp-contract=off", "-fno-strict-aliasing", "-fno-sanitize=undefined", "-s", "-shared",
          "-lpthread", "-lm", "-Wl,-soname,libmycel.so.1", "-Wl,--no-undefined")
+# As `helpers` of build/gpu.zig has them.
+KERNEL_FLAGS = ("-x", "cuda", "--cuda-gpu-arch=sm_61", "--cuda-device-only", "-nogpulib", "-nogpuinc", "-nostdinc",
+                "--cuda-path=/nonexistent", "-ffreestanding", "-std=c++20", "-fno-exceptions", "-O3", "-S",
+                "-ffp-contract=off", "-fuse-cuid=none", "-Xclang", "-target-feature", "-Xclang", "+ptx63")
 GLIBC = (2, 28)
 ZIG = (sys.executable, "-m", "ziglang")
 # One of each of the program's libraries. libfuse's needs a version of its interface, which our own header chooses.
@@ -45,6 +50,17 @@ def _project() -> dict[str, Any]:
     return {**project, "version": runpy.run_path(str(HERE / "mycel" / "_base" / "_version.py"))["read"]()}
 
 
+def _compile_helper_kernels(folder: pathlib.Path) -> str:
+    """Returns their object."""
+    headers = pathlib.Path(importlib.import_module("ziglang").__path__[0], "lib", "include")
+    made = str(folder / "gpu_helpers.o")
+    subprocess.run([*ZIG, "clang", *KERNEL_FLAGS, "-isystem", str(headers), f"-I{ROOT}",
+                    str(ROOT / "hip/arrays/gpus/gpu_helpers.hip"), "-o", str(folder / "gpu_helpers.ptx")], check=True)
+    subprocess.run([*ZIG, "clang", "-c", f"--target={platform.machine()}-linux-gnu", f"-I{folder}",
+                    str(ROOT / "build/gpu_helpers.S"), "-o", made], check=True)
+    return made
+
+
 def _compile(out: pathlib.Path) -> None:
     sources = sorted(str(file) for folder in ("hip/arrays/*", "client", "hip/toolkit") for file in ROOT.glob(f"{folder}/*.c"))
     if not sources:
@@ -52,7 +68,7 @@ def _compile(out: pathlib.Path) -> None:
     sources += [str(ROOT / file) for file in re.findall(r'"([\w/]+\.c)"', (ROOT / "build" / "client.zig").read_text(encoding="utf-8"))]
     target = f"{platform.machine()}-linux-gnu.{GLIBC[0]}.{GLIBC[1]}"
     subprocess.run([*ZIG, "cc", "-target", target, *FLAGS, f"-Wl,--version-script={ROOT / 'client/libmycel.map'}",
-                    f"-I{ROOT}", *sources, "-o", str(out)], check=True)
+                    f"-I{ROOT}", *sources, _compile_helper_kernels(out.parent), "-o", str(out)], check=True)
 
 
 def _run_zig(*words: str) -> str:

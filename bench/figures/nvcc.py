@@ -64,7 +64,8 @@ def compile_by_mycel(binary: str, flags: list[str], architecture: str, folder: P
     subprocess.run([binary, "cc", *flags, SOURCE, "-o", folder / "program"], check=True)
     images = {}
     for kernel in KERNELS:
-        env = {"MYCEL_ON": "gpu", "MYCEL_FAKE_DEVICES": "1", "MYCEL_CUDA_LIBRARY": f"{ROOT}/zig-out/tests/libfakegpu.so",
+        env = {"MYCEL_ON": "gpu", "MYCEL_FAKE_DEVICES": "1",
+               "MYCEL_CUDA_LIBRARY": f"{ROOT}/zig-out/tests/libfakegpu.so",
                "MYCEL_FAKE_CAPABILITY": architecture.removeprefix("sm_"), "XDG_CACHE_HOME": str(folder / kernel)}
         subprocess.run([folder / "program", kernel], env=os.environ | env, check=True)
         files = (folder / kernel / "mycel" / "kernels").iterdir()

@@ -155,7 +155,8 @@ static bool alignment_tell(struct gpu_blas *b, const uint32_t alignment[4])
 static int compute_of(const struct numbers *n, const struct gpu_blas_shape *s)
 {
     if (s->sum == GPU_BLAS_DOUBLE || s->sum == GPU_BLAS_DOUBLE_COMPLEX) return n->compute_double;
-    return s->sum == GPU_BLAS_INT ? n->compute_int : s->may_use_tf32 ? n->compute_tf32 : n->compute_float;
+    if (s->sum == GPU_BLAS_INT) return n->compute_int;
+    return s->may_use_tf32 ? n->compute_tf32 : n->compute_float;
 }
 
 // `sizes`: its rows and columns after the operation.
@@ -163,9 +164,11 @@ static bool layout_make(struct gpu_blas *b, void **made, int type, const int64_t
                         struct gpu_blas_layout layout, int32_t batches)
 {
     const bool is_turned = operation != GPU_BLAS_PLAIN;
-    if (b->layout_create(made, type, (uint64_t)sizes[is_turned], (uint64_t)sizes[!is_turned], layout.leading)) return false;
-    return batches == 1 || (!b->layout_set(*made, b->numbers->batch_count, &batches, sizeof batches) &&
-                            !b->layout_set(*made, b->numbers->batch_step, &layout.batch_step, sizeof layout.batch_step));
+    if (b->layout_create(made, type, (uint64_t)sizes[is_turned], (uint64_t)sizes[!is_turned], layout.leading))
+        return false;
+    return batches == 1 ||
+           (!b->layout_set(*made, b->numbers->batch_count, &batches, sizeof batches) &&
+            !b->layout_set(*made, b->numbers->batch_step, &layout.batch_step, sizeof layout.batch_step));
 }
 
 static bool plan_make(struct gpu_blas *b, struct plan *plan)
@@ -192,7 +195,9 @@ static struct plan *plan_for(struct gpu_blas *b, const struct gpu_blas_product *
     alignment_read(p, alignment);
     for (uint32_t i = 0; i < b->count; i++) {
         const struct plan *plan = b->plans + i;
-        if (memcmp(plan->alignment, alignment, sizeof alignment) == 0 && memcmp(&plan->shape, &p->shape, sizeof p->shape) == 0) return b->plans + i;
+        if (memcmp(plan->alignment, alignment, sizeof alignment) == 0 &&
+            memcmp(&plan->shape, &p->shape, sizeof p->shape) == 0)
+            return b->plans + i;
     }
     struct plan *plan = b->plans + b->next;
     if (b->count < PLANS)
@@ -212,7 +217,7 @@ bool gpu_blas_run(struct gpu_blas *b, const struct gpu_blas_product *p, void *wo
     if (s->device->error) return false;
     struct plan *plan = plan_for(b, p);
     if (!plan->usable) return false;
-    plan->usable = !b->matmul(b->handle, plan->desc, &p->alpha, p->a, plan->a, p->b, plan->b, &p->beta, p->add, plan->c, p->c, plan->c, plan->result, workspace,
-                              GPU_BLAS_WORKSPACE, s->handle);
+    plan->usable = !b->matmul(b->handle, plan->desc, &p->alpha, p->a, plan->a, p->b, plan->b, &p->beta, p->add, plan->c,
+                              p->c, plan->c, plan->result, workspace, GPU_BLAS_WORKSPACE, s->handle);
     return plan->usable;
 }

@@ -12,11 +12,11 @@ struct gpu_blas;
 
 // Types of elements. Both vendors number all of them alike.
 enum {
-    GPU_BLAS_FLOAT = 0,  // CUDA_R_32F, HIP_R_32F
-    GPU_BLAS_DOUBLE = 1,  // CUDA_R_64F, HIP_R_64F
+    GPU_BLAS_FLOAT = 0,           // CUDA_R_32F, HIP_R_32F
+    GPU_BLAS_DOUBLE = 1,          // CUDA_R_64F, HIP_R_64F
     GPU_BLAS_DOUBLE_COMPLEX = 5,  // CUDA_C_64F, HIP_C_64F
-    GPU_BLAS_INT = 10,  // CUDA_R_32I
-    GPU_BLAS_BFLOAT = 14,  // CUDA_R_16BF, HIP_R_16BF
+    GPU_BLAS_INT = 10,            // CUDA_R_32I
+    GPU_BLAS_BFLOAT = 14,         // CUDA_R_16BF, HIP_R_16BF
 };
 enum gpu_blas_operation { GPU_BLAS_PLAIN, GPU_BLAS_TRANSPOSED, GPU_BLAS_ADJOINT };
 

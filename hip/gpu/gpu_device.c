@@ -33,18 +33,18 @@ enum {
 };
 
 // X(field of cudaDeviceProp, number and name of a CU_DEVICE_ATTRIBUTE, number and name of a hipDeviceAttribute)
-#define PROPERTIES(X) \
-    X(multiProcessorCount, 16, MULTIPROCESSOR_COUNT, 63, MultiprocessorCount) \
-    X(maxThreadsPerMultiProcessor, 39, MAX_THREADS_PER_MULTIPROCESSOR, 57, MaxThreadsPerMultiProcessor) \
-    X(maxBlocksPerMultiProcessor, 106, MAX_BLOCKS_PER_MULTIPROCESSOR, 25, MaxBlocksPerMultiProcessor) \
-    X(regsPerMultiprocessor, 82, MAX_REGISTERS_PER_MULTIPROCESSOR, 72, MaxRegistersPerMultiprocessor) \
+#define PROPERTIES(X)                                                                                                \
+    X(multiProcessorCount, 16, MULTIPROCESSOR_COUNT, 63, MultiprocessorCount)                                        \
+    X(maxThreadsPerMultiProcessor, 39, MAX_THREADS_PER_MULTIPROCESSOR, 57, MaxThreadsPerMultiProcessor)              \
+    X(maxBlocksPerMultiProcessor, 106, MAX_BLOCKS_PER_MULTIPROCESSOR, 25, MaxBlocksPerMultiProcessor)                \
+    X(regsPerMultiprocessor, 82, MAX_REGISTERS_PER_MULTIPROCESSOR, 72, MaxRegistersPerMultiprocessor)                \
     X(sharedMemPerMultiprocessor, 81, MAX_SHARED_MEMORY_PER_MULTIPROCESSOR, 10002, MaxSharedMemoryPerMultiprocessor) \
-    X(major, 75, COMPUTE_CAPABILITY_MAJOR, 23, ComputeCapabilityMajor) \
-    X(minor, 76, COMPUTE_CAPABILITY_MINOR, 61, ComputeCapabilityMinor) \
-    X(clockRate, 13, CLOCK_RATE, 5, ClockRate) \
-    X(memoryClockRate, 36, MEMORY_CLOCK_RATE, 60, MemoryClockRate) \
-    X(memoryBusWidth, 37, GLOBAL_MEMORY_BUS_WIDTH, 59, MemoryBusWidth) \
-    X(l2CacheSize, 38, L2_CACHE_SIZE, 19, L2CacheSize) \
+    X(major, 75, COMPUTE_CAPABILITY_MAJOR, 23, ComputeCapabilityMajor)                                               \
+    X(minor, 76, COMPUTE_CAPABILITY_MINOR, 61, ComputeCapabilityMinor)                                               \
+    X(clockRate, 13, CLOCK_RATE, 5, ClockRate)                                                                       \
+    X(memoryClockRate, 36, MEMORY_CLOCK_RATE, 60, MemoryClockRate)                                                   \
+    X(memoryBusWidth, 37, GLOBAL_MEMORY_BUS_WIDTH, 59, MemoryBusWidth)                                               \
+    X(l2CacheSize, 38, L2_CACHE_SIZE, 19, L2CacheSize)                                                               \
     X(integrated, 18, INTEGRATED, 16, Integrated)
 
 // NVIDIA's errors after which, says its manual, a process gets nothing more from any of its devices.
@@ -68,7 +68,8 @@ bool gpu_device_property(const struct gpu_device *d, const char *name, int *valu
 #define PROPERTY_ROW(name, nvidia, nvidia_name, amd, amd_name) {#name, {nvidia, amd}},
         PROPERTIES(PROPERTY_ROW)};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-        if (strcmp(rows[i].name, name) == 0) return !DRIVER_CALL(d->driver, attribute, value, rows[i].attributes[d->amd], d->number);
+        if (strcmp(rows[i].name, name) == 0)
+            return !DRIVER_CALL(d->driver, attribute, value, rows[i].attributes[d->amd], d->number);
     return false;
 }
 

@@ -107,8 +107,8 @@ bool gpu_device_is_open(const struct gpu_device *d);
 // Makes it the calling thread's current device. False: it has an error.
 bool gpu_device_select(struct gpu_device *d);
 
-// Asks an open device's driver for one of its sizes or speeds, by the name that it has in cudaDeviceProp. False: that is
-// no such name, or the driver doesn't say. Any thread.
+// Asks an open device's driver for one of its sizes or speeds, by the name that it has in cudaDeviceProp. False: that
+// is no such name, or the driver doesn't say. Any thread.
 bool gpu_device_property(const struct gpu_device *d, const char *name, int *value);
 
 // ---- errors ----

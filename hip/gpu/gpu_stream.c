@@ -14,6 +14,8 @@ enum {
     THIS_THREAD = 1,    // CU_STREAM_CAPTURE_MODE_THREAD_LOCAL, hipStreamCaptureModeThreadLocal: others may allocate
 };
 
+enum { PAUSE_PART = 256, PAUSE_MOST_US = 10000 };  // a polling wait sleeps for this part of its time so far
+
 // Bytes of the staging buffer.
 enum {
     STAGE_LEAST = 64 << 10,
@@ -64,21 +66,27 @@ static uint64_t now_us(void)
     return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
-// Waking a thread takes several times as long as a short launch. True: all work is done, as after a wait.
-static bool poll_stream(struct gpu_stream *s)
+// Waking a thread takes several times as long as a short launch. Later it sleeps outside the driver, so that the exit
+// can end the wait for an endless kernel (driver_lifetime.h).
+static void poll_stream(struct gpu_stream *s)
 {
-    const uint64_t until_us = now_us() + s->poll_us;
-    int answer = NOT_READY;
-    while (answer == NOT_READY && now_us() < until_us) answer = DRIVER_CALL(s->device->driver, stream_query, s->handle);
-    if (answer && answer != NOT_READY) gpu_device_fail(s->device, answer);
-    return !answer;
+    const uint64_t began_us = now_us();
+    int answer;
+    while ((answer = DRIVER_CALL(s->device->driver, stream_query, s->handle)) == NOT_READY) {
+        const uint64_t waited_us = now_us() - began_us, pause_us = MIN(waited_us / PAUSE_PART, PAUSE_MOST_US);
+        if (waited_us > s->poll_us) nanosleep(&(struct timespec){.tv_nsec = (long)pause_us * 1000}, NULL);
+    }
+    if (answer) gpu_device_fail(s->device, answer);
 }
 
 bool gpu_stream_wait(struct gpu_stream *s)
 {
     struct gpu_device *d = device_of(s);
-    const bool is_done = s->poll_us && !d->error && poll_stream(s);
-    if (!is_done && DEVICE_CALL(d, stream_wait, s->handle)) return false;
+    if (s->poll_us && !d->error)
+        poll_stream(s);
+    else
+        DEVICE_CALL(d, stream_wait, s->handle);
+    if (d->error) return false;
     s->stage.used = 0;
     return true;
 }

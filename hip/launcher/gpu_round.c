@@ -43,7 +43,7 @@ static uint64_t aligned(uint64_t size)
 // From 1 to `most`.
 static uint32_t count_within(uint64_t bytes, uint64_t each, uint32_t most)
 {
-    return !each || bytes / each >= most ? most : bytes < each ? 1 : (uint32_t)(bytes / each);
+    return each ? (uint32_t)MIN(MAX(bytes / each, 1), most) : most;
 }
 
 static uint32_t first_slot_of(const struct gpu_round *r)
@@ -335,7 +335,10 @@ bool gpu_round_open(struct launcher *l, struct gpu_round *r, uint32_t end)
     if (!(r->parts = open_groups(l, r, end))) return false;
     if (l->parts_have_totals || !r->first) reset_totals(l, first_slot_of(r), l->parts_have_totals ? r->parts : 1);
     if (!r->first) launcher_image_fill(&l->gpu, &l->code->gpu, &l->bundle.signature, r->calls[0]);
-    if (!gpu_stream_wait(l->gpu.streams)) return gpu_round_close(l, r), false;
+    if (!gpu_stream_wait(l->gpu.streams)) {
+        gpu_round_close(l, r);
+        return false;
+    }
     if (!r->first) launcher_answer_alive(l);
     for (uint32_t k = 0; l->step.split && k < r->parts && l->code->probes < PROBES; k++, l->code->probes++) {
         launcher_cpu_probe(l, &l->parts[r->first + k]);

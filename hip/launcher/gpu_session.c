@@ -96,7 +96,8 @@ static bool load_image(struct gpu_session *g, struct launcher_image *m, const st
 uint32_t launcher_image_shared_bytes(struct gpu_session *g, const struct launcher_image *m)
 {
     const uint32_t fixed = gpu_function_shared_bytes(&g->device, m->function);
-    return g->device.error ? 0 : m->dynamic_bytes ? roundup(fixed, DYNAMIC_ALIGNMENT) + m->dynamic_bytes : fixed;
+    if (g->device.error) return 0;
+    return m->dynamic_bytes ? roundup(fixed, DYNAMIC_ALIGNMENT) + m->dynamic_bytes : fixed;
 }
 
 // False: the image is closed.

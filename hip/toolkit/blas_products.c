@@ -183,7 +183,8 @@ static bool describe_factor(const struct factor *f, int64_t rows, int64_t column
     for (int turned = f->is_conjugated; turned < 2; turned++) {
         *layout = (struct gpu_blas_layout){lengths[!turned] > 1 ? f->steps[!turned] : lengths[turned], f->steps[2]};
         *operation = turned + f->is_conjugated;
-        if ((lengths[turned] == 1 || f->steps[turned] == 1) && layout->leading >= lengths[turned]) return f->steps[2] >= 0;
+        if ((lengths[turned] == 1 || f->steps[turned] == 1) && layout->leading >= lengths[turned])
+            return f->steps[2] >= 0;
     }
     return false;
 }
@@ -340,7 +341,8 @@ static int multiply_pointed(struct product *p, const struct mycel_blas_product *
     return status;
 }
 
-static int multiply_given(const struct mycel_blas_handle *handle, const struct mycel_blas_product *given, bool is_native)
+static int multiply_given(const struct mycel_blas_handle *handle, const struct mycel_blas_product *given,
+                          bool is_native)
 {
     enum { TF32_MATH = 3, FAST_COMPUTE = 74 };  // CUBLAS_TF32_TENSOR_OP_MATH; the first CUBLAS_COMPUTE_32F_FAST
     struct product p = {given->caller, compute_type_of(given), given->a.type, given->c.type, given->m, given->n,

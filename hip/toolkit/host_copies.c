@@ -164,7 +164,10 @@ static int run_transfer(struct host *h, struct transfer *t, bool synchronises)
     // The second side may have settled what the first has reached.
     if (t->to.array && t->to.kind != MYCEL_HOST_ON_THE_DEVICE) h->is_unsettled = true;
     if (error) return error;
-    if (t->to.pitch == t->width && t->from.pitch == t->width) t->width *= t->height, t->height = 1;
+    if (t->to.pitch == t->width && t->from.pitch == t->width) {
+        t->width *= t->height;
+        t->height = 1;
+    }
     struct host_block *late = find_late_block(h, t, synchronises);
     if (late) return copy_later(h, late, t);
     return t->is_fill ? fill_rows(&t->to, t->byte, t->width, t->height)

@@ -380,7 +380,8 @@ class Mesh:
     def kernel(self, source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None,
                include: Iterable[str | os.PathLike[str]] = (), native: bool = False) -> "_kernels.Kernel":
         """A HIP kernel for all GPUs and CPUs that members lend to tasks: `mesh.kernel(source).launch(over=10**9, count=mycel.Sum(1)).count`.
-        `name` chooses one of several in the source, `defines` has macros, and `include` folders of headers. See `help(mycel.kernel)` for `native`."""
+        `name` chooses one of several in the source, `defines` has macros, and `include` folders of headers.
+        See `help(mycel.kernel)` for `native`."""
         return _kernels.Kernel(self, source, name, defines, include, native)
 
     def __repr__(self) -> str:

@@ -1,5 +1,5 @@
-// cuBLASLt and hipBLASLt as hip/gpu/gpu_blas.c calls them: factors in bfloat16 or fp32, sums in fp32, nothing else. What it is
-// not asked for it refuses, so that a wrong constant shows.
+// cuBLASLt and hipBLASLt as hip/gpu/gpu_blas.c calls them: factors in bfloat16 or fp32, sums in fp32, nothing else.
+// What it is not asked for it refuses, so that a wrong constant shows.
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,7 +72,7 @@ static int fake_layout(void **out, int type, uint64_t rows, uint64_t columns, in
 static int amd_layout_set(void *layout, int attribute, const void *value, size_t size)
 {
     struct thing *t = layout;
-    if (size != (attribute == 0 ? sizeof t->batches : attribute == 1 ? sizeof t->batch_step : 0)) return NOT_SUPPORTED;
+    if ((unsigned)attribute > 1 || size != (attribute ? sizeof t->batch_step : sizeof t->batches)) return NOT_SUPPORTED;
     memcpy(attribute ? (void *)&t->batch_step : &t->batches, value, size);
     return 0;
 }
@@ -130,9 +130,9 @@ static int fake_desc_set(void *desc, int attribute, const void *value, size_t si
 static int fits(const struct thing *desc, const struct thing *a, const struct thing *b, const struct thing *c)
 {
     const uint64_t k = desc->transposed[0] ? a->rows : a->columns;
-    return a->type == b->type && a->batches == c->batches && b->batches == c->batches && c->type == FP32 && a->ld >= (int64_t)a->rows &&
-           b->ld >= (int64_t)b->rows && c->ld >= (int64_t)c->rows &&
-           c->rows == (desc->transposed[0] ? a->columns : a->rows) &&
+    if (a->type != b->type || a->batches != c->batches || b->batches != c->batches || c->type != FP32) return 0;
+    if (a->ld < (int64_t)a->rows || b->ld < (int64_t)b->rows || c->ld < (int64_t)c->rows) return 0;
+    return c->rows == (desc->transposed[0] ? a->columns : a->rows) &&
            c->columns == (desc->transposed[1] ? b->rows : b->columns) &&
            k == (desc->transposed[1] ? b->columns : b->rows);
 }
@@ -160,28 +160,31 @@ static int fake_matmul(void *handle, void *desc, const void *alpha, const void *
         if ((uintptr_t)addresses[i] % ((uintptr_t)1 << ((const unsigned char *)algorithm)[8 + i])) return NOT_SUPPORTED;
     (void)handle, (void)stream;
     memcpy(scale, alpha, sizeof(float)), memcpy(scale + 1, beta, sizeof(float));
-    if (c_layout != d_layout || !fits(t, la, lb, lc) || !workspace || !workspace_size ||
-        *(const unsigned char *)algorithm != RESULT)
-        return NOT_SUPPORTED;
+    if (c_layout != d_layout || !fits(t, la, lb, lc) || !workspace || !workspace_size) return NOT_SUPPORTED;
+    if (*(const unsigned char *)algorithm != RESULT) return NOT_SUPPORTED;
     struct blas_call p = {.m = lc->rows,
-                                .n = lc->columns,
-                                .k = t->transposed[0] ? la->rows : la->columns,
-                                .transpose_a = t->transposed[0],
-                                .transpose_b = t->transposed[1],
-                                .a = a,
-                                .b = b,
-                                .c0 = c,
-                                .c = d,
-                                .lda = la->ld,
-                                .ldb = lb->ld,
-                                .ldc = lc->ld,
-                                .alpha = scale[0], .beta = scale[1], .is_bfloat = la->type == BF16};
+                          .n = lc->columns,
+                          .k = t->transposed[0] ? la->rows : la->columns,
+                          .transpose_a = t->transposed[0],
+                          .transpose_b = t->transposed[1],
+                          .a = a,
+                          .b = b,
+                          .c0 = c,
+                          .c = d,
+                          .lda = la->ld,
+                          .ldb = lb->ld,
+                          .ldc = lc->ld,
+                          .alpha = scale[0],
+                          .beta = scale[1],
+                          .is_bfloat = la->type == BF16};
     const int64_t size = p.is_bfloat ? sizeof(uint16_t) : sizeof(float);
     int status = 0;
     for (int32_t batch = 0; batch < lc->batches && !status; batch++) {
         status = driver_product(&p);
-        p.a = (const char *)p.a + size * la->batch_step, p.b = (const char *)p.b + size * lb->batch_step;
-        p.c0 += lc->batch_step, p.c += lc->batch_step;
+        p.a = (const char *)p.a + size * la->batch_step;
+        p.b = (const char *)p.b + size * lb->batch_step;
+        p.c0 += lc->batch_step;
+        p.c += lc->batch_step;
     }
     return status;
 }

@@ -373,13 +373,15 @@ static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
 {
     if (graph_captures(stream)) return graph_add(function, (unsigned[]){gx, gy, gz}, args[0]);
     CALL_ON("launch", current.device);
-    if (!function || !gx || !gy || !gz || gy > 65535 || gz > 65535 || bx * by > 1024 || bz != 1 || extra)
-        return INVALID;
+    if (!function || !gx || !gy || !gz) return INVALID;
+    if (gy > 65535 || gz > 65535 || extra) return INVALID;
+    if (bx * by > 1024 || bz != 1) return INVALID;
     if (shared > (user_kernel_is(function) ? user_kernel_dynamic_limit(function) : 0)) return INVALID;
     if (user_kernel_is(function)) {
         const struct kernel_call *given = args[0];
         if (user_kernel_helper_size(function)) return launch_helper(function, gx, bx, stream, given);
         if (call("user_launch")) return BROKEN;
+        if (getenv("MYCEL_FAKE_THREADS") && gettid() != getpid()) system_trace(current.device, "handed", 0);
         system_trace(current.device, given->over ? "launch" : "scan",
                      given->over ? gx * gy * gz : 8 * given->values[2]);
         struct job j = {JOB_USER_LAUNCH, function, .grid = {gx, gy, gz}, .block = {bx, by, bz},

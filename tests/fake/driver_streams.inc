@@ -137,12 +137,22 @@ static int fake_stream_wait(void *stream)
     return finish_stream(stream);
 }
 
-// Queued work is done at every other question.
+static bool has_endless_launch(void)
+{
+    const double minute_us = 60e6;
+    for (const struct job *j = jobs; j < jobs + job_count; j++) {
+        const uint64_t blocks = (uint64_t)j->grid[0] * j->grid[1] * j->grid[2];
+        if (j->kind == JOB_USER_LAUNCH && system_launch_us(blocks, j->block[0] * j->block[1]) > minute_us) return true;
+    }
+    return false;
+}
+
+// Queued work is done at every other question, but a launch of more than a minute never.
 static int fake_stream_query(void *stream)
 {
     static unsigned asked;
     CALL_ON("stream_query", current.device);
-    if (job_count && asked++ % 2 == 0) return NOT_READY;
+    if (job_count && (asked++ % 2 == 0 || has_endless_launch())) return NOT_READY;
     return finish_stream(stream);
 }
 

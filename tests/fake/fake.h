@@ -39,6 +39,7 @@
 //                                stream, and each `await` of an event
 //   MYCEL_FAKE_ORDER=own|others  with it, a wait does only the work that its stream needs: of other streams as late as
 //                                their events allow, or as early
+//   MYCEL_FAKE_THREADS=1         the trace has `handed` for each launch that isn't the main thread's
 //   MYCEL_FAKE_LINKS=1|broken    devices copy straight from each other, which the trace calls `link`; or lose the bytes
 //   MYCEL_FAKE_DISPLAY=1         NVIDIA's card has a watchdog, as under an X server
 //   MYCEL_FAKE_UNITS=N           multiprocessors of each device (2), each for 1,536 threads in up to 16 blocks

@@ -4,8 +4,8 @@
     ptx2c.py <IMAGE.ptx >image.c
 
 Compile the result with `-include ptx.h`, which says what it exports. It counts the instructions and loads that it executes. An instruction that is
-unknown is an error, and so is one that isn't IEEE 754's, unless the kernel is native. Its approximations come from libm, nothing is flushed,
- and an access faults if it is misaligned or outside a card's reach.
+unknown is an error, and so is one that isn't IEEE 754's, unless the kernel is native. Its approximations come from
+libm, nothing is flushed, and an access faults if it is misaligned or outside a card's reach.
 """
 import collections
 import re
@@ -22,7 +22,8 @@ OTHERS = {"mov": "{a}", "cvta": "{a}", "mad": "{a}*{b}+{c}", "fma": "fma{f}({a},
           "copysign": "copysign{f}({b},{a})", "popc": "__builtin_popcountll({a})", "prmt": "ptx_prmt({a},{b},{c})",
           "clz": "{a}?__builtin_clzll({a})-64+{bits}:{bits}", "brev": "ptx_brev({a})>>(64-{bits})"}
 AS_FMA = {"add": "{0},1,{1}", "sub": "{1},-1,{0}", "mul": "{0},{1},-0.0", "fma": "{0},{1},{2}"}
-APPROXIMATIONS = {"ex2": "exp2({})", "lg2": "log2({})", "sin": "sin({})", "cos": "cos({})", "sqrt": "sqrt({})", "rsqrt": "1/sqrt({})", "rcp": "1/{}", "div": "{}/{}"}
+APPROXIMATIONS = {"ex2": "exp2({})", "lg2": "log2({})", "sin": "sin({})", "cos": "cos({})", "sqrt": "sqrt({})",
+                  "rsqrt": "1/sqrt({})", "rcp": "1/{}", "div": "{}/{}"}
 TEXT = sys.stdin.read()
 IS_NATIVE = "// mycel: native" in TEXT
 INSTRUCTION = re.compile(r"(?:@(!?%\w+)\s+)?(\w[\w.]*)\s*(.*);")

@@ -226,7 +226,8 @@ int cuDeviceGetUuid_v2(uint8_t uuid[16], int device)
 
 int system_shared_limit(void)
 {
-    return (capability() >= 80 ? 99 : capability() >= 75 ? 64 : 48) << 10;
+    if (capability() >= 80) return 99 << 10;
+    return (capability() >= 75 ? 64 : 48) << 10;
 }
 
 bool system_attribute(int attribute, int *value)

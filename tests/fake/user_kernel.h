@@ -19,7 +19,7 @@ bool user_kernel_allow_dynamic(void *function, int bytes);  // false: the card h
 // Runs the launch on the calling thread. False: it faulted.
 bool user_kernel_launch(void *function, const unsigned grid[3], const unsigned block[3], unsigned dynamic_bytes,
                         const void *parameters);
-// The kernels of hip/arrays/gpus/gpu_helpers.ptx run as users' do. The size is that of their arguments, or else 0.
+// The kernels of hip/arrays/gpus/gpu_helpers.hip run as users' do. The size is that of their arguments, or else 0.
 bool user_kernel_has_name(const char *name);
 size_t user_kernel_helper_size(const void *function);
 bool user_kernel_is_open(void);

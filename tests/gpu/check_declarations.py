@@ -32,8 +32,9 @@ def functions() -> dict[str, str]:
 def constants() -> dict[str, str]:
     text = "".join(path.read_text() for path in GPU.values())
     named = {word: number for number, comment in re.findall(r"\b[A-Z_0-9]+ = (\d+)\b[^/\n]*//(.*)", text) for word in re.findall(r"\w+", comment)}
-    blas = ("CUBLAS_COMPUTE_32F", "CUBLAS_COMPUTE_32F_FAST_TF32", "CUBLAS_COMPUTE_64F", "CUBLAS_COMPUTE_32I", "CUBLASLT_MATMUL_DESC_TRANSA",
-            "CUBLASLT_MATMUL_DESC_TRANSB", "CUBLAS_OP_N", "CUBLASLT_MATRIX_LAYOUT_BATCH_COUNT", "CUBLASLT_MATRIX_LAYOUT_STRIDED_BATCH_OFFSET")
+    blas = ("CUBLAS_COMPUTE_32F", "CUBLAS_COMPUTE_32F_FAST_TF32", "CUBLAS_COMPUTE_64F", "CUBLAS_COMPUTE_32I",
+            "CUBLASLT_MATMUL_DESC_TRANSA", "CUBLASLT_MATMUL_DESC_TRANSB", "CUBLAS_OP_N",
+            "CUBLASLT_MATRIX_LAYOUT_BATCH_COUNT", "CUBLASLT_MATRIX_LAYOUT_STRIDED_BATCH_OFFSET")
     for nvidia, nvidia_name, amd, amd_name in re.findall(r"X\(\w+, (\d+), (\w+), (\d+), (\w+)\)", text):
         named |= {f"CU_DEVICE_ATTRIBUTE_{nvidia_name}": nvidia, f"hipDeviceAttribute{amd_name}": amd}
     return named | dict(zip(blas, listed("gpu_blas.c", "numbers"), strict=True))

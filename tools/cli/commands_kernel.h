@@ -42,7 +42,8 @@ static const struct flag kernel_check_flags[] = {
     {"cc", NULL, "[FLAG ...] FILE ...", 1, ARGS_WORDS_MAX, false, NULL, 0, "build a whole HIP or CUDA program", \
      "mycel cc -O2 plate.cu -o plate\n" \
      "It takes the flags of nvcc and hipcc, several files, and -c. --fuse fuses the kernels' products and sums, " \
-     "the same ones on every device. --native takes a GPU's own arithmetic, without fixed bits. The program runs on this machine, or with " \
+     "the same ones on every device. --native takes a GPU's own arithmetic, without fixed bits. " \
+     "The program runs on this machine, or with " \
      "MYCEL_ON=mesh on the members that lend to tasks. 'mycel cc --toolkit' prints a folder with nvcc, hipcc, " \
      "headers and libraries, for CMake and Makefiles: put its bin/ on your PATH. Not offered: graphs, assembly, " \
      "virtual functions in kernels, the driver's API, graphics, and libraries such as cuDNN, cuSPARSE and cuFFT.", \

@@ -481,10 +481,9 @@ static int run_anywhere(struct call *call, struct kernel_run *run)
 // These compare the results of different devices.
 static int refuse_native_checks(const struct call *call, const struct kernel_run *run)
 {
-    const char *flag = args_number(&call->args, "replicas", 1) > 1 ? "replicas"
-                       : args_number(&call->args, "audits", 0)     ? "audits"
-                       : args_has(&call->args, "record")           ? "record"
-                                                                   : NULL;
+    const char *flag = args_has(&call->args, "record") ? "record" : NULL;
+    if (args_number(&call->args, "audits", 0)) flag = "audits";
+    if (args_number(&call->args, "replicas", 1) > 1) flag = "replicas";
     char why[KERNEL_WHY_SIZE];
     if (!flag || !kernel_request_native(&run->request)) return 0;
     snprintf(why, sizeof why, "--%s needs fixed bits, and a native kernel's depend on the device: leave one out", flag);

@@ -196,6 +196,11 @@ void array_cores_count_gpu_blocks(struct array_cores *all, uint32_t blocks)
     all->gpus_blocks += blocks;
 }
 
+void array_cores_reset_ended_blocks(struct array_cores *all, uint64_t blocks)
+{
+    all->gpus_blocks -= array_cores_ended_blocks(all) - blocks;
+}
+
 uint64_t array_cores_ended_blocks(const struct array_cores *all)
 {
     uint64_t blocks = all->gpus_blocks;

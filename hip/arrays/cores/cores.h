@@ -69,5 +69,6 @@ bool array_cores_are_interrupted(const struct array_cores *all);
 // The blocks of all jobs so far, with those that GPUs have run beside them. Any thread.
 uint64_t array_cores_ended_blocks(const struct array_cores *all);
 void array_cores_count_gpu_blocks(struct array_cores *all, uint32_t blocks);
+void array_cores_reset_ended_blocks(struct array_cores *all, uint64_t blocks);  // to an earlier count, between jobs
 
 #endif

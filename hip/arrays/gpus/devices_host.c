@@ -34,8 +34,8 @@ bool array_devices_unify(struct array_devices *d, struct mycel_array *a)
 {
     struct array_places *p = &d->places;
     pthread_mutex_lock(&d->lock);
-    const bool is_unified =
-        select_gpu_that_runs_all(d) && p->wanted + a->memory.size <= array_devices_memory(d) && array_places_unify(p, a);
+    const bool is_unified = select_gpu_that_runs_all(d) && p->wanted + a->memory.size <= array_devices_memory(d) &&
+                            array_places_unify(p, a);
     pthread_mutex_unlock(&d->lock);
     return is_unified;
 }

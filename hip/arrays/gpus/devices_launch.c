@@ -155,8 +155,7 @@ static enum preparation prepare_shares(struct array_devices *d)
 
 static const char *describe_lack(const struct array_operation *op, bool is_alone)
 {
-    if (kernel_has_sums_on_gpus(op->code->traits))
-        return "its arrays and their exact sums don't fit the GPU's memory";
+    if (kernel_has_sums_on_gpus(op->code->traits)) return "its arrays and their exact sums don't fit the GPU's memory";
     if (op->flags & MYCEL_CALL_STORED_POINTERS) return "it follows stored pointers, and all arrays don't fit one GPU";
     return is_alone ? "it can't be shared by GPUs, and its arrays don't fit one"
                     : "its arrays don't fit the GPUs' memory";
@@ -249,7 +248,9 @@ static int try_on_cores(struct array_devices *d, const struct array_operation *o
     }
     pthread_mutex_unlock(&d->lock);
     const uint64_t began_ns = array_clock_ns();
+    const uint64_t ended = array_cores_ended_blocks(d->shares->cores);
     if (!err) err = array_engine_try(d->order.engine, op, first, count, out);
+    array_cores_reset_ended_blocks(d->shares->cores, ended);  // they tell nothing of a GPU's progress
     pthread_mutex_lock(&d->lock);
     d->setup_ns += array_clock_ns() - began_ns;
     if (!err) op->code->tried_nulls |= nulls;

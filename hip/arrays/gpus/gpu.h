@@ -76,7 +76,7 @@ struct array_gpu_helpers {
     bool was_tried;
     struct gpu_module module;
     struct gpu_function *check, *merge;
-    uint8_t *marks;  // pinned, for the gaps that are checked with one wait. NULL: the GPU has no helpers
+    uint32_t *marks;  // pinned, for the gaps that are checked with one wait. NULL: the GPU has no helpers
 };
 
 enum array_gpu_stream { ARRAY_GPU_MAIN, ARRAY_GPU_UPLOADS, ARRAY_GPU_DOWNLOADS, ARRAY_GPU_STREAMS };

@@ -96,13 +96,13 @@ static bool has_read_room(struct array_gpu *g, uint64_t size)
 }
 
 // Returns the place for its bytes.
-static uint8_t *add_read(struct array_gpu *g, struct array_gpu_read read, uint64_t size)
+static void *add_read(struct array_gpu *g, struct array_gpu_read read, uint64_t size)
 {
     struct array_gpu_flight *f = &g->flight;
     read.offset = f->read_bytes;
     g->reads[f->read_count++] = read;
     if (read.is_direct) return read.op->data;
-    f->read_bytes += size;
+    f->read_bytes += roundup(size, sizeof(uint64_t));  // marks are aligned
     return (uint8_t *)g->read_stage + read.offset;
 }
 
@@ -181,8 +181,8 @@ static uint32_t written_operand(const struct array_operation *op, const struct m
 }
 
 // Waits, and returns a mark for each gap, which is 1 if it has lost its pattern. NULL: the GPU has failed.
-static const uint8_t *mark_gaps(struct array_gpu *g, const struct array_gpu_gap *gaps, uint32_t count,
-                                uint8_t own_marks[2 * ARRAY_GPU_CHECKED])
+static const uint32_t *mark_gaps(struct array_gpu *g, const struct array_gpu_gap *gaps, uint32_t count,
+                                 uint32_t own_marks[2 * ARRAY_GPU_CHECKED])
 {
     const bool has_helpers = count && array_gpu_open_helpers(g);
     if (has_helpers) array_gpu_check_gaps(g, gaps, count, g->helpers.marks);
@@ -199,7 +199,7 @@ static void check_suspects(struct array_gpu *g, struct array_gpu_failure *failur
 {
     struct array_gpu_copy *copies[ARRAY_GPU_CHECKED];
     struct array_gpu_gap gaps[2 * ARRAY_GPU_CHECKED];
-    uint8_t own_marks[2 * ARRAY_GPU_CHECKED];
+    uint32_t own_marks[2 * ARRAY_GPU_CHECKED];
     uint32_t count = 0;
     for (; g->flight.suspects && count < ARRAY_GPU_CHECKED; g->flight.suspects = g->flight.suspects->next_suspect)
         copies[count++] = g->flight.suspects;
@@ -208,7 +208,7 @@ static void check_suspects(struct array_gpu *g, struct array_gpu_failure *failur
         gaps[k] = (struct array_gpu_gap){array_gpu_gap(copy, k % 2), (uint32_t)array_gpu_gap_size(copy->array),
                                          copy->pattern};
     }
-    const uint8_t *marks = mark_gaps(g, gaps, 2 * count, own_marks);
+    const uint32_t *marks = mark_gaps(g, gaps, 2 * count, own_marks);
     if (!marks) return;
     for (uint32_t k = 0; k < 2 * count; k++) {
         const struct array_gpu_copy *copy = copies[k / 2];
@@ -236,14 +236,14 @@ static uint32_t list_gaps_of_totals(const struct array_gpu_read *r, const uint8_
 }
 
 // `fetched`: the launch's scratch, or the marks of its gaps.
-static void check_totals(const struct array_gpu *g, const struct array_gpu_read *r, const uint8_t *fetched,
+static void check_totals(const struct array_gpu *g, const struct array_gpu_read *r, const void *fetched,
                          struct array_gpu_failure *failure)
 {
     struct array_gpu_gap gaps[2 * KERNEL_PARAMETERS_MAX];
     const uint32_t count = list_gaps_of_totals(r, r->is_merged ? g->scratch.at : fetched, gaps);
     for (uint32_t k = 0, operand = 0; k < count; operand += k++ % 2) {
         while (r->op->operands[operand].kind < MYCEL_VALUE_SUM) operand++;
-        if (r->is_merged ? fetched[k] : !is_intact(gaps[k].at, ARRAY_GPU_GAP, ARRAY_GPU_PATTERN))
+        if (r->is_merged ? ((const uint32_t *)fetched)[k] : !is_intact(gaps[k].at, ARRAY_GPU_GAP, ARRAY_GPU_PATTERN))
             fail_outside(failure, g, (struct array_blame){r->op, 1}, operand, k % 2 == 0);
     }
 }
@@ -310,7 +310,7 @@ static uint32_t slice_of(const struct array_gpu_share *s)
 
 static uint64_t fetched_size(const struct array_gpu_share *s)
 {
-    return s->merges_totals ? roundup(2 * (uint64_t)s->op->count, sizeof(uint64_t)) : s->room.scratch;
+    return s->merges_totals ? 2 * sizeof(uint32_t) * s->op->count : s->room.scratch;
 }
 
 bool array_gpu_can_queue(const struct array_gpu_share *s)
@@ -386,7 +386,7 @@ static void queue_totals(const struct array_gpu_share *s)
     struct array_gpu *g = s->gpu;
     struct array_gpu_gap gaps[2 * KERNEL_PARAMETERS_MAX];
     const struct array_gpu_read read = read_of_totals(s);
-    uint8_t *fetched = add_read(g, read, fetched_size(s));
+    void *fetched = add_read(g, read, fetched_size(s));
     if (s->merges_totals) {
         merge_totals(s);
         array_gpu_check_gaps(g, gaps, list_gaps_of_totals(&read, g->scratch.at, gaps), fetched);

@@ -13,6 +13,7 @@
 
 #include "hip/arrays/cores/cores.h"
 #include "hip/arrays/gpus/gpu.h"
+#include "hip/arrays/gpus/gpu_helper_args.h"
 
 // A kernel on the GPU. Starts zeroed.
 struct array_gpu_module {
@@ -87,15 +88,11 @@ bool array_gpu_multiply(const struct array_gpu_share *s, const struct kernel_cal
 bool array_gpu_collect_tally(const struct array_gpu_share *s, uint32_t operand, struct writer *list);
 
 // ---- gpu_helpers.c, with a selected GPU ----
-struct array_gpu_gap {
-    const uint8_t *at;
-    uint32_t size, pattern;  // the latter is a byte
-};
 bool array_gpu_open_helpers(struct array_gpu *g);  // unless that has been tried. False: the next two aren't offered
 // After the next wait, each gap's mark is 1 if it has lost its pattern, and otherwise 0. The marks are pinned.
-void array_gpu_check_gaps(struct array_gpu *g, const struct array_gpu_gap *gaps, uint32_t count, uint8_t *marks);
+void array_gpu_check_gaps(struct array_gpu *g, const struct array_gpu_gap *gaps, uint32_t count, uint32_t *marks);
 // Queues the addition of exact sums to floats or doubles, by their `size`.
-void array_gpu_merge_sums(struct array_gpu *g, const uint8_t *sums, uint8_t *elements, uint32_t count, uint32_t size);
+void array_gpu_merge_sums(struct array_gpu *g, const void *sums, void *elements, uint32_t count, uint32_t size);
 
 // ---- gpu_overlap.c, with a selected GPU. These three surround an operation's work, which goes to that stream ----
 struct gpu_stream *array_gpu_begin_work(struct array_gpu *g, enum array_gpu_stream wanted);

@@ -85,8 +85,8 @@ void array_gpu_claim(struct array_gpu *g, const void *at, uint64_t size, bool wr
     if (o->has_unclaimed_work) return;
     for (uint32_t k = o->claim_count; k--;) {
         const struct array_gpu_claim *c = &o->claims[k];
-        if (c->stream != o->stream && (writes || c->writes) && c->begin < end && begin < c->end)
-            follow_event(g, c->stream, c->event);
+        const bool meets = c->begin < end && begin < c->end;
+        if (meets && c->stream != o->stream && (writes || c->writes)) follow_event(g, c->stream, c->event);
     }
     // The main stream may upload the bytes that an operation only reads.
     const bool may_write = writes || o->stream == ARRAY_GPU_MAIN;

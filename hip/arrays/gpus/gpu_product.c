@@ -26,7 +26,8 @@ bool array_gpu_multiply(const struct array_gpu_share *s, const struct kernel_cal
 {
     const struct array_operation *op = s->op;
     struct gpu_blas_product p;
-    if (!(op->flags & MYCEL_CALL_PRODUCT) || s->gpu->is_lent || call->first_block || s->count != op->blocks) return false;
+    if (!(op->flags & MYCEL_CALL_PRODUCT) || s->gpu->is_lent || call->first_block || s->count != op->blocks)
+        return false;
     check(op->count > 3 && array_gpu_size_in_scratch(s, op->count - 1) == sizeof p);
     memcpy(&p, op->operands[op->count - 1].data, sizeof p);
     p.a = (const void *)(uintptr_t)call->values[0];

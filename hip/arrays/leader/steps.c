@@ -528,8 +528,9 @@ static bool check_result(struct leader *l, struct array_operation *op)
     else
         snprintf(why, sizeof why, "%s gave another result when it ran again after %s: %s", name,
                  op->position < l->steps->overflow_position ? "a launch filled a member's memory" : "a loss",
-                 leader_repeats_unfixed_bits(l) ? "a kernel is native, reads the clock, or shows the order of its threads"
-                                                : "a kernel has a race, which MYCEL_RACES=all finds");
+                 leader_repeats_unfixed_bits(l)
+                     ? "a kernel is native, reads the clock, or shows the order of its threads"
+                     : "a kernel has a race, which MYCEL_RACES=all finds");
     leader_fault(l, QUEUE_INVALIDATES, MYCEL_FAULT, why);
     return false;
 }

@@ -73,6 +73,24 @@ static void retire(struct mycel_queue *q, struct array_operation *op)
     queue_finish(q, serial);
 }
 
+static void announce_launch(struct mycel_queue *q, const struct array_operation *op)
+{
+    char devices[PROGRESS_DEVICES_SIZE] = "cpu";
+    if (q->devices) array_devices_name_plan(q->devices, devices, sizeof devices);
+    progress_note(q->line, op, devices, -1, -1);
+}
+
+// A wait for several launches can't tell which one runs. NULL: it hasn't exactly one.
+static const struct array_operation *find_only_launch(const struct array_operation *flight)
+{
+    const struct array_operation *found = NULL;
+    for (const struct array_operation *op = flight; op; op = op->next) {
+        if (op->kind == ARRAY_LAUNCH && found) return NULL;
+        if (op->kind == ARRAY_LAUNCH) found = op;
+    }
+    return found;
+}
+
 // False: one of them has failed, and has taken `rest` with it.
 static bool settle(struct mycel_queue *q, struct array_operation *rest)
 {
@@ -81,7 +99,10 @@ static bool settle(struct mycel_queue *q, struct array_operation *rest)
     struct array_operation *op = f->first;
     if (!op) return true;
     f->serial = 0;
+    const struct array_operation *shown = q->line ? find_only_launch(op) : NULL;
+    if (shown) announce_launch(q, shown);
     array_devices_settle(q->devices, &failure);
+    if (shown) progress_end(q->line);
     for (struct array_operation *next; op && !(failure.err && op == failure.op); op = next) {
         next = op->next;
         retire(q, op);
@@ -104,13 +125,6 @@ static bool join_flight(struct mycel_queue *q, struct array_operation *op)
     f->last = op;
     f->serial = op->serial;
     return true;
-}
-
-static void announce_launch(struct mycel_queue *q, const struct array_operation *op)
-{
-    char devices[PROGRESS_DEVICES_SIZE] = "cpu";
-    if (q->devices) array_devices_name_plan(q->devices, devices, sizeof devices);
-    progress_note(q->line, op, devices, -1, -1);
 }
 
 // Tallies may use other cores, and only don't if that is slower.
@@ -261,11 +275,12 @@ static void return_turn(struct mycel_queue *q)
     if (is_awaited(q)) (void)eventfd_write(q->wake, 1);  // by another caller, who may have found no flight
 }
 
-// Only while no operation waits, since those might need the cores.
+// Only while no operation waits, since those might need the cores. Once all have finished, the queue's thread is about
+// to give the turn up, but may have lost its core to the caller that it has woken.
 static bool borrow_turn(struct mycel_queue *q)
 {
-    if (q->taken < q->submitted || !array_devices_are_one_gpu(q->devices) || pthread_mutex_trylock(&q->turn))
-        return false;
+    if (q->taken < q->submitted || !array_devices_are_one_gpu(q->devices)) return false;
+    if (q->finished >= q->submitted ? pthread_mutex_lock(&q->turn) : pthread_mutex_trylock(&q->turn)) return false;
     helped = q;
     return true;
 }

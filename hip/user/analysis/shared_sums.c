@@ -109,8 +109,8 @@ static void note_uses(struct search *s, const struct flow_instruction *i, struct
         const bool is_address =
             (flow_is(i, "load store") && n == flow_is(i, "store")) || ir_starts(callee, "@llvm.mem");
         const bool is_number = strcmp(o->type, "ptr") != 0 || ir_has_word(o->text, "ptrtoint");
-        if (is_number || !(is_address || (adds && !n) || passes_address(i) || flow_is(i, "icmp")))
-            s->escaped |= targets;
+        const bool is_followed = (adds && !n) || passes_address(i) || flow_is(i, "icmp");
+        if (is_number || !(is_address || is_followed)) s->escaped |= targets;
         if (is_address) uses->accessed |= targets;
         if (!adds) continue;
         uses->added |= targets;
@@ -122,7 +122,7 @@ static void note_uses(struct search *s, const struct flow_instruction *i, struct
 
 static void collect_phase(struct search *s, struct phase *p, struct flow_block *const *firsts, uint32_t count)
 {
-    struct flow_block **due = (struct flow_block **)ir_allocate(s->m, s->flow.block_count, sizeof *due);
+    struct flow_block **due = (struct flow_block **)ir_allocate(s->m, s->flow.block_count, sizeof(void *));
     const uint32_t mark = ++s->flow.mark;
     for (uint32_t size = 0;;) {
         for (uint32_t k = 0; k < count; k++) {

@@ -422,9 +422,8 @@ void compilation_drop_lacking_targets(const struct compilation *c)
     const uint32_t hopper = 1u << kernel_target_find("sm_90");  // came with Clang 16; its cards take sm_80, too
     if (c->needs.clang < 16 && r->targets & hopper)
         r->targets = (r->targets ^ hopper) | 1u << kernel_target_find("sm_80");
-    const uint32_t lacking = r->targets & (c->needs.clang < 19   ? kernel_targets_of(KERNEL_AMD)
-                                           : c->needs.clang < 20 ? 1u << kernel_target_find("gfx9-4-generic")
-                                                                 : 0);
+    uint32_t lacking = c->needs.clang < 20 ? r->targets & 1u << kernel_target_find("gfx9-4-generic") : 0;
+    if (c->needs.clang < 19) lacking = r->targets & kernel_targets_of(KERNEL_AMD);
     r->targets &= ~lacking;
     if (lacking)
         snprintf(r->lacking, sizeof r->lacking,

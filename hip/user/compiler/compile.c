@@ -152,7 +152,9 @@ static enum core_err compile_nvidia(struct compilation *c, int row, struct slice
     snprintf(module, sizeof module, "--target=nvptx64-nvidia-cuda -march=%s", kernel_targets[row].name);
     // The oldest PTX that has the target, so that each driver of such a card takes it.
     const uint32_t capability = kernel_targets[row].capability;
-    const int version = capability >= 90 ? 78 : capability >= 80 ? 70 : 63;
+    int version = 63;
+    if (capability >= 80) version = 70;
+    if (capability >= 90) version = 78;
     snprintf(both, sizeof both, "-O3 -nogpulib --cuda-path=/nonexistent -Xclang -target-feature -Xclang +ptx%d %s%s",
              version, inline_all, flushing_flags(c));
     snprintf(flags, sizeof flags, "-x ir %s %s %s -Xclang -disable-llvm-passes -S", module, both, language_flags);

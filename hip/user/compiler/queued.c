@@ -32,7 +32,8 @@ static int traits_for_gpus(const struct kernel_request *r)
                      (u->adds_reals_locally ? KERNEL_TRAIT_SUMS_SHARED : 0) |
                      (u->atomics >> KERNEL_CHANGE_DOUBLE ? KERNEL_TRAIT_SUMS_DOUBLES : 0);
     return (translates_addresses(r) && !r->needs_cores ? KERNEL_TRAIT_TRANSLATES : 0) |
-           (u->far_changes ? KERNEL_TRAIT_WRITES_ANYWHERE : 0) | (u->has_running_sums && !kernel_request_native(r) ? sums : 0);
+           (u->far_changes ? KERNEL_TRAIT_WRITES_ANYWHERE : 0) |
+           (u->has_running_sums && !kernel_request_native(r) ? sums : 0);
 }
 
 static void write_uses(struct writer *w, const struct kernel_signature *s, const struct kernel_request *r)
@@ -54,13 +55,12 @@ static void write_uses(struct writer *w, const struct kernel_signature *s, const
         write_u16(w, mergeable_totals(u, &s->parameters[i], i));
     }
     const int sums = u->has_running_sums ? KERNEL_TRAIT_RUNNING_SUMS : 0;
-    const int traits = (u->fences || (u->follows_pointers && u->atomics) ? KERNEL_TRAIT_SERIAL : 0) |
-                       (u->may_wait ? KERNEL_TRAIT_MAY_WAIT : 0) | (u->reads_clock ? KERNEL_TRAIT_READS_CLOCK : 0) |
-                       (u->asserts ? KERNEL_TRAIT_ASSERTS : 0) |
-                       (u->follows_pointers ? KERNEL_TRAIT_FOLLOWS_POINTERS : 0) |
-                       (u->stores_pointers ? KERNEL_TRAIT_STORES_POINTERS : 0) |
-                       (u->shows_order ? KERNEL_TRAIT_SHOWS_ORDER : 0) | sums |
- (kernel_request_native(r) ? KERNEL_TRAIT_NATIVE : 0);
+    const int traits =
+        (u->fences || (u->follows_pointers && u->atomics) ? KERNEL_TRAIT_SERIAL : 0) |
+        (u->may_wait ? KERNEL_TRAIT_MAY_WAIT : 0) | (u->reads_clock ? KERNEL_TRAIT_READS_CLOCK : 0) |
+        (u->asserts ? KERNEL_TRAIT_ASSERTS : 0) | (u->follows_pointers ? KERNEL_TRAIT_FOLLOWS_POINTERS : 0) |
+        (u->stores_pointers ? KERNEL_TRAIT_STORES_POINTERS : 0) | (u->shows_order ? KERNEL_TRAIT_SHOWS_ORDER : 0) |
+        sums | (kernel_request_native(r) ? KERNEL_TRAIT_NATIVE : 0);
     write_u8(w, (uint8_t)traits);
     const int locks = kernel_usage_locks(u) ? KERNEL_TRAIT_LOCKS : 0;
     if (module_is(r->source)) write_u8(w, (uint8_t)((traits | locks | traits_for_gpus(r)) >> 8));

@@ -24,7 +24,9 @@ static enum core_err run_front_end(const struct toolchain *t, const struct kerne
                                : "--target=x86_64-linux-gnu -ffreestanding -nostdinc",
              source->is_hip ? " -DMYCEL_HIP" : "",
              kernel_request_defines(t->request, "MYCEL_FLOAT_MATH") ? " -DMYCEL_FLOAT_MATH" : "",
-             kernel_request_native(t->request) ? " -DMYCEL_NATIVE -DMYCEL_FLOAT_MATH -DMYCEL_CONTRACTS " WHOLE_NATIVE : "", action);
+             kernel_request_native(t->request) ? " -DMYCEL_NATIVE -DMYCEL_FLOAT_MATH -DMYCEL_CONTRACTS " WHOLE_NATIVE
+                                               : "",
+             action);
     enum core_err err = fclose(to) ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
     if (!err)
         err = toolchain_run(t, source->is_hosted ? TOOLCHAIN_HOSTED : TOOLCHAIN_WHOLE, "whole", flags,
@@ -189,7 +191,7 @@ void whole_settle_atomics(struct kernel_signature *s, struct kernel_usage *u, bo
 
 bool whole_needs_only_threads(struct slice module)
 {
-    static const char *const of_threads[] = {"thread",   "size_",    "block",   "number", "over",  "barrier",
+    static const char *const of_threads[] = {"thread",   "size_",    "block",   "number", "over",   "barrier",
                                              "partners", "own_warp", "shuffle", "clock",  "assert", "native"};
     for (const char *at = (const char *)module.data; (at = ir_behind(at, "\ndeclare "));) {
         const char *name = ir_next_name(at, '@');

@@ -19,7 +19,7 @@
     "-U__amdgcn_target_id__ -U__AMDGCN_CUMODE__ -U__AMDGCN_WAVEFRONT_SIZE -U__AMDGCN_WAVEFRONT_SIZE__ -U__HAS_FMAF__ " \
     "-U__HAS_LDEXPF__ -U__HAS_FP64__ -UFP_FAST_FMA -UFP_FAST_FMAF -U__HIP__ -U__HIPCC__ -U__HIP_DEVICE_COMPILE__"
 
-// Behind those, for a native kernel. As for the vendors' compilers, an int doesn't overflow, which makes indices cheaper.
+// Behind those, for a native kernel. As for nvcc, an int doesn't overflow, which makes indices cheaper.
 #define WHOLE_NATIVE "-fno-wrapv"
 
 // Fills `s` but for its block, and `needs`. The caller frees `module`. USAGE, with `log`; IO, NO_MEMORY.

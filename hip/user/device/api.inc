@@ -213,7 +213,8 @@ MYCEL_CALL(GetDeviceProperties)(MYCEL_DEVICE_PROPERTIES *properties, int device)
     __builtin_strncpy(properties->gcnArchName, "mycel", sizeof properties->gcnArchName);
     return (MYCEL_STATUS)(error ? error : mycel_require_device(device));
 }
-#define MYCEL_ATTRIBUTE_CASE(field, cuda, hip, value) case MYCEL_ATTRIBUTE(cuda, hip): *answer = MYCEL_PROPERTY(field, value); break;
+#define MYCEL_ATTRIBUTE_CASE(field, cuda, hip, value) \
+    case MYCEL_ATTRIBUTE(cuda, hip): *answer = MYCEL_PROPERTY(field, value); break;
 MYCEL_CALL(DeviceGetAttribute)(int *answer, MYCEL_DEVICE_ATTRIBUTE attribute, int device)
 {
     MYCEL_REQUIRE(answer != NULL);

@@ -150,9 +150,9 @@ MYCEL_KERNEL_CALL(OccupancyMaxActiveBlocksPerMultiprocessor)(int *blocks, MYCEL_
     const size_t resident = MYCEL_PROPERTY(maxThreadsPerMultiProcessor, MYCEL_RESIDENT_THREADS);
     const size_t by_threads = resident / (threads > 64 ? threads : 64);
     const size_t room = MYCEL_PROPERTY(sharedMemPerMultiprocessor, MYCEL_SHARED_BYTES);
-    const size_t by_memory = shared > MYCEL_SHARED_BYTES
-                                 ? shared <= (size_t)mycel_host_kernel_dynamic_limit((const void *)kernel)
-                                 : room / (shared ? shared : 1);
+    size_t by_memory = room / (shared ? shared : 1);
+    if (shared > MYCEL_SHARED_BYTES)
+        by_memory = shared <= (size_t)mycel_host_kernel_dynamic_limit((const void *)kernel);
     const size_t most = by_memory < by_threads ? by_memory : by_threads;
     MYCEL_REQUIRE(threads > 0);
     // Blocks that wait for each other take turns on one core, so they should be few.

@@ -46,7 +46,10 @@ MYCEL_INLINE double mycel_log1p(double x)
     return sum == 1 ? x : mycel_log_limits(sum, mycel_log(sum) + lost / sum);
 }
 
-MYCEL_INLINE double mycel_rsqrt(double x) { return MYCEL_NATIVELY(mycel_link_native_double(MYCEL_NATIVE_RSQRT, x), 1 / sqrt(x)); }
+MYCEL_INLINE double mycel_rsqrt(double x)
+{
+    return MYCEL_NATIVELY(mycel_link_native_double(MYCEL_NATIVE_RSQRT, x), 1 / sqrt(x));
+}
 
 // One step of Newton's method, with an exact residual.
 MYCEL_INLINE double mycel_cbrt(double x)

@@ -62,7 +62,7 @@ MYCEL_LINK uint64_t mycel_link_over() { return mycel_all(); }
 #if defined(MYCEL_PAIRED) && defined(MYCEL_RUNNING_SUMS) && defined(MYCEL_GPU)
 #define MYCEL_HAS_SHARED_PAIRS
 MYCEL_INLINE void mycel_end_shared_pairs();
-MYCEL_LINK void mycel_link_barrier() { mycel_barrier(), mycel_end_shared_pairs(), mycel_barrier(); }
+MYCEL_LINK void mycel_link_barrier() { mycel_barrier(); mycel_end_shared_pairs(); mycel_barrier(); }
 #else
 MYCEL_LINK void mycel_link_barrier() { mycel_barrier(); }
 #endif
@@ -331,8 +331,10 @@ static __attribute__((shared)) int mycel_pairs_left;  // that no thread has take
 MYCEL_INLINE void mycel_begin_shared_pairs()
 {
 #pragma nounroll
-    for (unsigned k = mycel_thread(); k < MYCEL_PAIRS; k += MYCEL_THREADS)
-        mycel_shared_pairs[k][0] = -0.0, mycel_shared_pairs[k][1] = 0;
+    for (unsigned k = mycel_thread(); k < MYCEL_PAIRS; k += MYCEL_THREADS) {
+        mycel_shared_pairs[k][0] = -0.0;
+        mycel_shared_pairs[k][1] = 0;
+    }
     mycel_pairs_left = 0;
     mycel_barrier();
 }

@@ -185,7 +185,8 @@ MYCEL_INLINE void mycel_end_shared_pair(const kernel_table *table, T *at, unsign
 #pragma nounroll
     for (int half = 0; half < 2; half++)
         if (!half || pair[half] != 0) mycel_add_to_entry(at, entry, table->stamp + block, pair[half]);
-    pair[0] = -0.0, pair[1] = 0;
+    pair[0] = -0.0;
+    pair[1] = 0;
 }
 
 // `x` is a sum of T's. `shared_address` counts only if `is_shared`.

@@ -100,7 +100,7 @@ size_t module_expression_head(const char *text);
 void module_write(struct ir *m, const struct module_kernel *k, FILE *to);
 
 bool module_is(struct slice source);
-unsigned module_native_bits(const char *module);  // enum module_native
+unsigned module_native_bits(const char *module);       // enum module_native
 const char *module_indirect_call(const char *module);  // the rest of that comment; NULL: it has none
 bool module_has_dynamic_memory(struct slice module);   // it ends with a NUL, or is empty
 bool module_has_shared_memory(struct slice module);    // fixed or dynamic

@@ -32,7 +32,10 @@ static const char *write_argument(const struct entry *x, const struct module_arg
     const struct module_kernel *k = x->kernel;
     uint32_t count = 0, last = 0;
     for (uint32_t i = 0; i < k->piece_count; i++)
-        if (k->pieces[i].argument == index) count++, last = i;
+        if (k->pieces[i].argument == index) {
+            count++;
+            last = i;
+        }
     const struct module_piece *only = count == 1 && k->pieces[last].size == a->size ? &k->pieces[last] : NULL;
     if (a->is_struct && only && only->kind == MODULE_BYTES) {  // the kernel makes its own copy
         fprintf(x->to, "  %%value.%u = getelementptr i8, ptr %%p%u, i64 %" PRIu64 "\n", index, only->parameter,

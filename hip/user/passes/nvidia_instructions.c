@@ -16,7 +16,9 @@ static uint64_t count_pieces(struct ir *m, const struct ir_instruction *i)
     const struct ir_operand *from = &i->operands[FROM];
     const bool is_source_fit = ir_among(name, "memset") ? ir_among(from->text, "0") : from->alignment >= WIDTH;
     const uint64_t size = strtoull(i->operands[SIZE].text, NULL, 10);
-    return is_source_fit && i->operands[TO].alignment >= WIDTH && size <= COPIED_MOST && size % WIDTH == 0 ? size / WIDTH : 0;
+    return is_source_fit && i->operands[TO].alignment >= WIDTH && size <= COPIED_MOST && size % WIDTH == 0
+               ? size / WIDTH
+               : 0;
 }
 
 static const char *write_address(struct ir *m, FILE *to, const struct ir_operand *o, const char *name, uint64_t piece)
@@ -51,8 +53,8 @@ static void write_module(struct ir *m, FILE *to, const void *context)
         if (pieces)
             write_copy(m, to, line, &i, pieces);
         else if (ir_among(i.detail, "@llvm.fptosi.sat.i32.f32 @llvm.fptoui.sat.i32.f32"))
-            fprintf(to, "  %s = call i32 asm \"cvt.rzi.%c32.f32 $0, $1;\", \"=r,f\"(float %s) nounwind readnone\n", i.name,
-                    ir_starts(i.detail, "@llvm.fptosi") ? 's' : 'u', i.operands->text);
+            fprintf(to, "  %s = call i32 asm \"cvt.rzi.%c32.f32 $0, $1;\", \"=r,f\"(float %s) nounwind readnone\n",
+                    i.name, ir_starts(i.detail, "@llvm.fptosi") ? 's' : 'u', i.operands->text);
         else
             fprintf(to, "%s\n", m->lines[line]);
     }

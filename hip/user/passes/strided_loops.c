@@ -56,7 +56,8 @@ static bool is_worth_unrolling(const struct loop *l)
     for (const struct ir_instruction *i = l->all; i < l->all + l->count; i++) {
         const char *intrinsic = ir_among(i->op, "call") ? ir_intrinsic(l->m, i->detail) : "fma";
         if (!ir_among(intrinsic, "fma fabs fptosi fptoui minnum maxnum smin smax umin umax abs ctpop")) return false;
-        if (ir_among(i->op, "store fence") || ir_among("volatile", i->flags) || ir_among("atomic", i->flags)) return false;
+        if (ir_among(i->op, "store fence") || ir_among("volatile", i->flags) || ir_among("atomic", i->flags))
+            return false;
         loads += ir_among(i->op, "load");
     }
     return loads && loads <= LOADS_MOST;
@@ -87,8 +88,8 @@ static bool read_loop(struct loop *l, struct ir *m, uint32_t line)
     }
     if (l->branch.target_count != 2 || is_own(l, l->branch.targets) == is_own(l, l->branch.targets + 1)) return false;
     const int test = find_value(l, l->branch.operands->text);
-    return test >= 0 && !ir_among(l->all[test].detail, "eq ne") && mark_control(l, l->branch.operands->text) &&
-           is_worth_unrolling(l) && !has_hint(l);
+    if (test < 0 || ir_among(l->all[test].detail, "eq ne")) return false;
+    return mark_control(l, l->branch.operands->text) && is_worth_unrolling(l) && !has_hint(l);
 }
 
 // ---- writing ----
@@ -126,9 +127,10 @@ static void write_control(const struct loop *l, FILE *to)
     const char *holds = "true";
     for (uint32_t turn = 0; turn < TURNS; turn++) {
         write_turn(l, to, turn, l->control);
-        fprintf(to, "  %%stride.%u.stays.%u = icmp eq i1 %s, %s\n", n, turn, value_in_turn(l, l->branch.operands->text, turn),
-                is_own(l, l->branch.targets) ? "false" : "true");
-        fprintf(to, "  %%stride.%u.holds.%u = select i1 %s, i1 %%stride.%u.stays.%u, i1 false\n", n, turn, holds, n, turn);
+        fprintf(to, "  %%stride.%u.stays.%u = icmp eq i1 %s, %s\n", n, turn,
+                value_in_turn(l, l->branch.operands->text, turn), is_own(l, l->branch.targets) ? "false" : "true");
+        fprintf(to, "  %%stride.%u.holds.%u = select i1 %s, i1 %%stride.%u.stays.%u, i1 false\n", n, turn, holds, n,
+                turn);
         holds = ir_format(l->m, "%%stride.%u.holds.%u", n, turn);
     }
     fprintf(to, "  br i1 %s, label %%stride.%u.all, label %%stride.%u.one\n", holds, n, n);
@@ -146,8 +148,8 @@ static void write_loops(const struct loop *l, FILE *to)
         const struct ir_operand *o = i->operands;
         while (is_phi(i) && !is_own(l, o)) o++;
         if (is_phi(i))
-            fprintf(to, "  %s = phi %s [ %s, %s ], [ %s, %s ]\n", i->name, i->type, value_in_turn(l, i->name, 0), l->label,
-                    o->text, one);
+            fprintf(to, "  %s = phi %s [ %s, %s ], [ %s, %s ]\n", i->name, i->type, value_in_turn(l, i->name, 0),
+                    l->label, o->text, one);
         else
             fprintf(to, "%s\n", l->m->lines[l->first + k]);
     }
@@ -163,7 +165,8 @@ static void redirect_phis(const struct loop *l, uint32_t function)
     for (uint32_t line = function; line < ir_function_end(l->m, function); line++) {
         const char *text = l->m->lines[line], *at = ir_find(text, old);
         if (!at || (line >= l->first && line < l->first + l->count)) continue;
-        l->m->lines[line] = ir_format(l->m, "%.*s, %%stride.%u.one ]%s", (int)(at - text), text, l->first, at + strlen(old));
+        l->m->lines[line] =
+            ir_format(l->m, "%.*s, %%stride.%u.one ]%s", (int)(at - text), text, l->first, at + strlen(old));
     }
 }
 

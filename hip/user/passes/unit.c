@@ -357,7 +357,8 @@ static unsigned native_bits_of(struct ir *m, uint32_t line)
     const char *group = ir_next_name(m->lines[line], '#');
     const char *start = ir_format(m, "attributes %s ", group ? ir_name(m, group) : "");
     for (uint32_t k = m->count; group && k--;) {
-        const char *bits = ir_starts(m->lines[k], start) ? ir_behind(m->lines[k], "\"" UNIT_NATIVE_ATTRIBUTE "\"=") : NULL;
+        const char *bits =
+            ir_starts(m->lines[k], start) ? ir_behind(m->lines[k], "\"" UNIT_NATIVE_ATTRIBUTE "\"=") : NULL;
         if (bits) return (unsigned)strtoul(bits + 1, NULL, 10);
     }
     return 0;

@@ -67,7 +67,13 @@ static bool library_product(struct llm_stream *s, struct gpu_blas *blas, const s
                                          .in = GPU_BLAS_BFLOAT,
                                          .out = GPU_BLAS_FLOAT,
                                          .sum = GPU_BLAS_FLOAT};
-    const struct gpu_blas_product p = {shape, scratch + size.a, scratch, g->add ? g->add : g->c, g->c, .alpha.floats = {1}, .beta.floats = {g->add ? 1.0f : 0}};
+    const struct gpu_blas_product p = {shape,
+                                       scratch + size.a,
+                                       scratch,
+                                       g->add ? g->add : g->c,
+                                       g->c,
+                                       .alpha.floats = {1},
+                                       .beta.floats = {g->add ? 1.0f : 0}};
     return gpu_blas_run(blas, &p, scratch + size.a + size.b, &s->queue);
 }
 

@@ -234,15 +234,17 @@ class Launcher:
         if kernel.is_native:  # without an FSum, its atomics add floats to arrays
             self._kernels.append(self._open_kernel(kernel, [*kernel.options, "--define=MYCEL_ROUNDED_SUMS"]))
         # Of the last launch that had only plain numbers and arrays: its queue and shape, its code, and its call's head.
-        self._last: tuple[Any, Any, tuple[int, ...]] = None, None, ()
+        self._last: tuple[Any, Any, tuple[Any, ...]] = None, None, ()
 
     def _open_kernel(self, kernel: "_kernels.Kernel", options: list[str]) -> Pointer:
         opened, clang = Pointer(), _kernels.compiler()
-        call(None, "mycel_kernel_open", None, kernel.source.encode(), kernel.name and kernel.name.encode(), ctypes.byref(opened))
+        call(None, "mycel_kernel_open", None, kernel.source.encode(), kernel.name and kernel.name.encode(),
+             ctypes.byref(opened))
         weakref.finalize(self, library.mycel_kernel_close, opened).atexit = False
         call(None, "mycel_kernel_tools", opened, _program.program().encode(), clang and clang.encode())
         for option in options:
-            call(None, "mycel_kernel_option", opened, option.replace("--define=", "-D", 1).replace("--include=", "-I", 1).encode())
+            call(None, "mycel_kernel_option", opened,
+                 option.replace("--define=", "-D", 1).replace("--include=", "-I", 1).encode())
         return opened
 
     def _open(self, key: tuple[Queue, int, Any, int, bool]) -> Code:
@@ -273,29 +275,6 @@ class Launcher:
         except UsageError:
             return False
         return any(one.name == name and one.described["written"] for one in code.parameters)
-
-    def repeat(self, first: DeviceArray, asked: dict[str, Any], over: Any, block: Any) -> bool:
-        """Queues a loop's launch, which has the last one's shape, and only numbers and arrays like its. False: it isn't one."""
-        shape, code, head = self._last
-        queue = first._bytes.queue
-        values = [*head]
-        try:
-            if shape != (queue, type(over), over, block) or len(asked) != len(code.parameters):
-                return False
-            for one in code.parameters:
-                value = asked[one.name]
-                if type(value) is DeviceArray and value._dtype is one.dtype and (handle := value._bytes.handle):
-                    values += ARRAY, value._offset, handle
-                elif type(value) is one.plain_type:
-                    values += NUMBER, value, 0
-                else:
-                    return False
-            packed = code.pack(*values)
-        except (KeyError, ValueError, struct.error, OverflowError):
-            return False
-        if status := library.mycel_queue_call(queue.handle, packed):
-            queue.finish(status)
-        return True
 
     def launch(self, first: DeviceArray, asked: dict[str, Any], over: Any, block: Any) -> dict[str, Any]:
         """Returns the totals."""
@@ -331,3 +310,26 @@ class Launcher:
         if status := library.mycel_queue_call(queue.handle, packed):
             queue.finish(status)
         return {}
+
+    def repeat(self, first: DeviceArray, asked: dict[str, Any], over: object, block: object) -> bool:
+        """Queues a launch with the last one's shape and kinds of numbers and arrays. False: it isn't such a one."""
+        shape, code, head = self._last
+        queue = first._bytes.queue
+        values = [*head]
+        try:
+            if shape != (queue, type(over), over, block) or len(asked) != len(code.parameters):
+                return False
+            for one in code.parameters:
+                value = asked[one.name]
+                if type(value) is DeviceArray and value._dtype is one.dtype and (handle := value._bytes.handle):
+                    values += ARRAY, value._offset, handle
+                elif type(value) is one.plain_type:
+                    values += NUMBER, value, 0
+                else:
+                    return False
+            packed = code.pack(*values)
+        except (KeyError, ValueError, struct.error, OverflowError):
+            return False
+        if status := library.mycel_queue_call(queue.handle, packed):
+            queue.finish(status)
+        return True

@@ -397,7 +397,8 @@ class Kernel:
         self._profile: int | None = None  # its row
         folders = [include] if isinstance(include, str | os.PathLike) else include
         self.options = [*(f"--define={macro}={int(value) if isinstance(value, bool) else value}" for macro, value in (defines or {}).items()),
-                        *(f"--include={os.path.abspath(folder)}" for folder in folders), *(["--define=MYCEL_NATIVE"] if native else [])]
+                        *(f"--include={os.path.abspath(folder)}" for folder in folders),
+                        *(["--define=MYCEL_NATIVE"] if native else [])]
 
     def launch(self, arguments: Mapping[str, Any] | None = None, /, *, over: int | tuple[int, ...] | OwnRows, block: int | tuple[int, ...] | None = None, on: str | None = None,
                replicas: int = 1, timeout: int | None = None, **named: Any) -> KernelResults:
@@ -516,9 +517,10 @@ class Kernel:
         return f"<kernel {self.name}>" if self.name else "<kernel>"
 
 
-def kernel(source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None, include: Iterable[str | os.PathLike[str]] = (),
-           native: bool = False) -> Kernel:
+def kernel(source: str, name: str | None = None, *, defines: Mapping[str, object] | None = None,
+           include: Iterable[str | os.PathLike[str]] = (), native: bool = False) -> Kernel:
     """A HIP kernel for this machine's own devices, without a peer: `mycel.kernel(source).launch(over=10**9, on="gpu", count=mycel.Sum(1)).count`.
-    `name` chooses one of several in the source, or an instance such as "k<float>". `defines` has macros, and `include` folders of headers.
+    `name` chooses one of several in the source, or an instance such as "k<float>". `defines` has macros, and
+    `include` folders of headers.
     With `native`, GPUs use their own arithmetic, which is faster but has no fixed bits."""
     return Kernel(None, source, name, defines, include, native)

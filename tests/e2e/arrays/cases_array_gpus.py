@@ -301,8 +301,9 @@ def arrays_stay_on_gpus_without_a_peer(world: World) -> None:
 def gpus_copy_straight_from_each_other(world: World) -> None:
     """Where the driver links them, and a trial copy arrives."""
     env = traced(world) | {"MYCEL_ON": "gpu", "MYCEL_SPREAD": "2", "MYCEL_FAKE_LATE": "1"}
-    for vendor, links, calls in (("HIP", "1", ["link"]), ("CUDA", "1", ["link"]), ("HIP", "broken", ["download", "upload"])):
-        run(world, env | emulated(2, vendor) | {"MYCEL_FAKE_LINKS": links}, PYTHON, world.file("links.py", LINKS), *calls)
+    script, through_host = world.file("links.py", LINKS), ["download", "upload"]
+    for vendor, links, calls in (("HIP", "1", ["link"]), ("CUDA", "1", ["link"]), ("HIP", "broken", through_host)):
+        run(world, env | emulated(2, vendor) | {"MYCEL_FAKE_LINKS": links}, PYTHON, script, *calls)
 
 
 @case

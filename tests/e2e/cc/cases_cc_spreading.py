@@ -93,12 +93,13 @@ def a_long_launch_spreads_and_outlives_a_member(world: World) -> None:
 
 @case
 def a_launch_on_one_machine_shows_progress_only_on_a_terminal(world: World) -> None:
-    """The line is erased at the end, and a pipe gets nothing."""
+    """A GPU without time slices has only its time. The line is erased at the end, and a pipe gets nothing."""
     build(world, "tallies.cu")
-    env = emulated(1, "HIP") | waiting(1000) | {"MYCEL_ON": "gpu"}
-    program = OnTerminal(world, env, "totals", "5000", "1", "0")
-    program.shows(r"mycel: totals [1-9]\d %, \d+ s left, on amd:0")
-    equal(program.ends_right(), "", "what stays on the terminal")
+    env = emulated(1, "CUDA") | waiting(1000) | {"MYCEL_ON": "gpu"}
+    for more, pattern in (({"MYCEL_FAKE_DISPLAY": "1"}, r"[1-9]\d %, \d+ s left,"), ({}, r"has run for \d+ s")):
+        program = OnTerminal(world, env | more, "totals", "5000", "1", "0")
+        program.shows(f"mycel: totals {pattern} on nvidia:0")
+        equal(program.ends_right(), "", "what stays on the terminal")
     ran = start(world, "./a.out", "totals", "4000", "1", "0", **env)
     equal((ran.stdout, ran.stderr), ("right\n", ""), "the output")
 

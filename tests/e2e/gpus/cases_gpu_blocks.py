@@ -9,9 +9,11 @@ from support.kernels.gfx942 import on_gfx942
 
 COVERS = ("hip/user/analysis/shared_sums.c", "hip/user/device/sums.inc", "hip/user/device/link.inc",
           "hip/user/formats/bundle.c", "hip/gpu/gpu_module.c", "hip/launcher/gpu_session.c",
-          "hip/launcher/gpu_list.c", "hip/user/passes/strided_loops.c", "hip/user/passes/nvidia_instructions.c", "tests/fake/ptx2c.py")
+          "hip/launcher/gpu_list.c", "hip/user/passes/strided_loops.c", "hip/user/passes/nvidia_instructions.c",
+          "tests/fake/ptx2c.py")
 MAIN_CASES = ()
-GATE_CASES = ("a_card_gets_its_target_and_its_shared_memory", "shared_sums_take_no_lock", "strided_loops_keep_their_turns")
+GATE_CASES = ("a_card_gets_its_target_and_its_shared_memory", "shared_sums_take_no_lock",
+              "strided_loops_keep_their_turns")
 
 TILE = """__global__ void turn(int64_t *sum, int count) {
     extern __shared__ int tile[];

@@ -51,14 +51,22 @@ def a_program_leaves_its_gpus_before_their_driver_ends(world: World) -> None:
         equal((ran.stderr, sizes(world, "launch"), sizes(world, "download")), ("", [1], []), "a launch, Free and return")
 
 
-def exit_during_long_launch(world: World, *words: str) -> tuple[str, str, int]:
-    """The program's output, messages and status."""
+def log_in_at_screen(world: World) -> None:
+    """Linux doesn't name the screen's GPU, so each one counts as driving it."""
+    os.makedirs(world.path("system/run/systemd/sessions"))
+    world.file("system/run/systemd/sessions/4", "UID=1000\nACTIVE=1\nREMOTE=0\nTYPE=wayland\nCLASS=user\n")
+
+
+def exit_during_long_launch(world: World, launches: int, *words: str) -> tuple[str, str, int]:
+    """The program's output, messages and status, if it exits after so many launches of the driver."""
     build(world, "lifetime.cu")
-    env = world.env | on_gpu(world, "HIP", MYCEL_FAKE_WAVE_US="15000", XDG_CACHE_HOME=os.path.join(ROOT, "zig-out", "tests", "kernel-cache"))
+    env = world.env | on_gpu(world, "HIP", MYCEL_FAKE_LATE="1", MYCEL_FAKE_WAVE_US="15000",
+                             XDG_CACHE_HOME=os.path.join(ROOT, "zig-out", "tests", "kernel-cache"))
+    trace = pathlib.Path(world.path("trace"))
     pipe = subprocess.PIPE
     with subprocess.Popen([world.path("a.out"), "long", *words], env=env, stdin=pipe, stdout=pipe, stderr=pipe, text=True) as program:
         try:
-            until(lambda: pathlib.Path(world.path("trace")).read_text(encoding="utf-8").count("launch") > 2, "the first slices", 10 * GUARD)
+            until(lambda: trace.read_text(encoding="utf-8").count("launch") >= launches, "the launches", 10 * GUARD)
             return *program.communicate("", 10 * GUARD), program.returncode
         finally:
             program.kill()
@@ -66,14 +74,15 @@ def exit_during_long_launch(world: World, *words: str) -> tuple[str, str, int]:
 
 @case
 def an_exit_gives_up_a_long_launch_on_a_gpu(world: World) -> None:
-    """The launch would take hours. The program keeps its status, and the driver gets no call after its end."""
-    equal(exit_during_long_launch(world), ("", "", 3), "the output, the messages and the status")
+    """Its slices would take hours. The program keeps its status, and the driver gets no call after its end."""
+    log_in_at_screen(world)
+    equal(exit_during_long_launch(world, 3), ("", "", 3), "the output, the messages and the status")
 
 
 @case
 def an_array_that_the_exit_has_lost_gives_an_error(world: World) -> None:
-    """A destructor that is older than the driver reads the array of a launch that was given up."""
-    output, messages, status = exit_during_long_launch(world, "read")
+    """A destructor that is older than the driver reads the array of a launch without slices that was given up."""
+    output, messages, status = exit_during_long_launch(world, 2, "read")
     equal((output, status), ("refused\n", 3), f"the output and the status ({messages})")
     expect("shut down" in messages, messages)
 
@@ -92,9 +101,10 @@ def a_fork_leaves_its_parents_driver_alone(world: World) -> None:
 def a_program_gets_a_cards_waves_and_memory(world: World) -> None:
     """Slices are whole waves, events never run backwards, MemGetInfo adds up the GPUs, and no kernel reaches the heap."""
     build(world, "lifetime.cu")
+    log_in_at_screen(world)
     for vendor in VENDORS:
         # 28 multiprocessors run 6 blocks of 256 threads each.
-        for blocks, slices, ms in ((112, [112], 1000), (3 * 168, [168, 336], 3000)):
+        for blocks, slices, ms in ((112, [112], 1000), (4 * 168, [168, 168, 336], 4000)):
             ran = start(world, "./a.out", "waves", str(blocks), **on_gpu(world, vendor, MYCEL_FAKE_UNITS="28", MYCEL_FAKE_WAVE_US="1000000"))
             equal((sizes(world, "launch"), int(ran.stdout)), (slices, ms), f"slices and milliseconds with {vendor}")
         ran = start(world, "./a.out", "host", status=1, **on_gpu(world, vendor))

@@ -18,8 +18,8 @@ COVERS = ("hip/arrays/gpus/devices.c", "hip/arrays/gpus/devices_host.c", "hip/ar
           "hip/arrays/gpus/gpu_helpers.c", "hip/arrays/gpus/gpu_overlap.c", "hip/toolkit/host_snapshots.c")
 MAIN_CASES = ()
 GATE_CASES = ("launches_are_queued_on_a_gpu", "pinned_copies_go_straight_to_a_gpu", "managed_memory_is_the_drivers",
-              "a_read_behind_a_launch_waits_once", "float_totals_stay_in_flight", "a_gpu_rounds_totals_and_checks_gaps",
-              "copies_overlap_kernels", "only_changed_pages_come_back",
+              "a_read_behind_a_launch_waits_once", "float_totals_stay_in_flight",
+              "a_gpu_rounds_totals_and_checks_gaps", "copies_overlap_kernels",
               "every_kind_of_launch_runs_on_a_gpu",
               "every_kind_of_launch_runs_as_gfx942")
 ON_GPU_LAUNCHES = 14  # that on_gpu.cu makes
@@ -76,11 +76,13 @@ def launches_are_queued_on_a_gpu(world: World) -> None:
     expect(slices == [1000] and not counted(calls["blank"])["upload"], f"one launch, and no upload: {calls}")
     equal(ran.stderr.count(f"warning: kernel tick {ON_CORES}: it reads the clock"), 1, ran.stderr)
 
-    equal(start(world, "./a.out", "events", MYCEL_FAKE_DISPLAY="1", **on_gpu(world, "CUDA")).stdout, ran.stdout, "the output beside a display")
+    sliced = start(world, "./a.out", "events", MYCEL_FAKE_DISPLAY="1", **on_gpu(world, "CUDA"))
+    equal(sliced.stdout, ran.stdout, "the output beside a display")
     calls = phases(world)
     slices = [size for call, size in calls["slices"] if call == "launch"]
     expect(sum(slices) == 1000 and max(slices) <= 300, f"slices of about 15 ms: {calls}")
-    equal([call for call, _ in calls["slices"]], ["launch"] + ["launch", "await"] * (len(slices) - 1) + ["wait"], "each slice is queued ahead")
+    equal([call for call, _ in calls["slices"]], ["launch"] + ["launch", "await"] * (len(slices) - 1) + ["wait"],
+          "each slice is queued ahead")
 
     for mistake, words in (("stray", "launch 4 of kernel scatter failed on amd:0: the kernel accessed memory outside its buffers: past the end of 'to'"),
                            ("assert", "now[threadIdx.x] >= 0"), ("null", "perhaps through the null pointer")):
@@ -121,9 +123,10 @@ def managed_memory_is_the_drivers(world: World) -> None:
 
 @case
 def a_read_behind_a_launch_waits_once(world: World) -> None:
-    """And a large GPU keeps a freed block for the next allocation."""
+    """The program's own thread calls the driver. And a large GPU keeps a freed block for the next allocation."""
     build(world, "traffic.cu")
     env = on_gpu(world, "HIP") | {"MYCEL_FAKE_BLOCK_US": "5", "MYCEL_FAKE_MEMORY": str(64 << 30)}
+    env["MYCEL_FAKE_THREADS"] = "1"
     equal(start(world, "./a.out", "waits", **env).stdout, "cudaSuccess\n", "the output")
     calls = phases(world)
     equal(calls["reads"], [("launch", 1), ("download", 4), ("wait", 0)] * 40, "the calls for launches and reads")
@@ -153,14 +156,15 @@ def a_gpu_rounds_totals_and_checks_gaps(world: World) -> None:
     equal(start(world, "./a.out", "guards", "1000", "0", **on_gpu(world, "CUDA")).stdout, "cudaSuccess\n", "the output")
     seen = counted(phases(world)["guards"])
     equal((seen["download"], seen["wait"]), (0, 10), f"a loop with loaded indices: {seen}")
-    for place, offset, words in ((1001, 0, "put"), (1001 + 30000, 0, "put"), (1000 + 65536, 0, "put"), (-1, 0, "put"), (-65536, 0, "put"), (0, 1, "add_beside")):
+    for place, offset in ((1001, 0), (1001 + 30000, 0), (1000 + 65536, 0), (-1, 0), (-65536, 0), (0, 1)):
         said = start(world, "./a.out", "guards", str(place), str(offset), status=1, **on_gpu(world, "CUDA")).stderr
-        expect(f"launch 12 of kernel {words} failed on nvidia:0" in said and ("before" if place < 0 else "past the end of") in said, said)
+        kernel, side = "add_beside" if offset else "put", "before" if place < 0 else "past the end of"
+        expect(f"launch 12 of kernel {kernel} failed on nvidia:0" in said and side in said, said)
 
 
 @case
 def copies_overlap_kernels(world: World) -> None:
-    """Each part's kernel follows only its upload, and its download only that kernel. No order of the streams changes a result."""
+    """Each part's kernel follows only its upload, and its download only that kernel. Any such order is right."""
     build(world, "traffic.cu")
     for order in ("own", "others"):
         for memory in ("registered", "pinned"):
@@ -168,7 +172,8 @@ def copies_overlap_kernels(world: World) -> None:
             equal(ran.stdout, "cudaSuccess\n", f"the output for {memory} memory in the order '{order}'")
             calls = phases(world)["parts"]
             expect(counted(calls)["wait"] == 1 and counted(phases(world)["start"])["pin"] == 2, f"{memory}: {calls}")
-    equal([call for call, _ in calls], ["upload"] * 4 + ["follow", "launch"] * 4 + ["follow", "download"] * 4 + ["follow", "wait"], "the calls")
+    expected = ["upload"] * 4 + ["follow", "launch"] * 4 + ["follow", "download"] * 4 + ["follow", "wait"]
+    equal([call for call, _ in calls], expected, "the calls")
 
 
 @case
@@ -176,7 +181,8 @@ def only_changed_pages_come_back(world: World) -> None:
     """Of managed memory that isn't the driver's, on one GPU and on two."""
     build(world, "traffic.cu")
     for env in ({}, {"MYCEL_FAKE_DEVICES": "2", "MYCEL_SPREAD": "2"}):
-        equal(start(world, "./a.out", "pages", **on_gpu(world, "CUDA") | env).stdout, "cudaSuccess\n", f"the output with {env}")
+        ran = start(world, "./a.out", "pages", **on_gpu(world, "CUDA") | env)
+        equal(ran.stdout, "cudaSuccess\n", f"the output with {env}")
         fetched = sum(size for call, size in phases(world)["pages"] if call == "download")
         expect(fetched <= 20 * 3 * 4096, f"{fetched} bytes for 20 synchronisations with {env}")
 

@@ -55,7 +55,10 @@ __global__ void floats(double *out)
 {
     __shared__ float bins[BINS], others[BINS];
     if (threadIdx.x >= THREADS / 2) return;
-    if (threadIdx.x < BINS) bins[threadIdx.x] = 0, others[threadIdx.x] = -0.0f;
+    if (threadIdx.x < BINS) {
+        bins[threadIdx.x] = 0;
+        others[threadIdx.x] = -0.0f;
+    }
     __syncthreads();
     for (int round = 0; round < ROUNDS; round++) {
         add_terms(bins);

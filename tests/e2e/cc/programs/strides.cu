@@ -8,11 +8,12 @@ __host__ __device__ float4 run_loops(const float *x, int t, int stride)
 {
     float up = 0, down = 0, former = 1, latter = 2, wrapped = 0;
     int last = -1;
-    for (int i = t; i < LENGTH - 4; i += stride) up = up * 0.5f + x[i], last = i;
+    for (int i = t; i < LENGTH - 4; i += stride) up = up * 0.5f + x[last = i];
     for (long i = LENGTH - 1 - t; !(i <= 2); i -= stride) down = down * 0.25f - x[i];
     for (size_t i = t; i < LENGTH; i += stride) {
         const float next = former * 0.5f + x[i];
-        former = latter, latter = next;
+        former = latter;
+        latter = next;
     }
     for (unsigned i = 0u - 8 * t; i > 1000; i += 9 * stride) wrapped = wrapped * 0.5f + x[i % LENGTH];
     return make_float4(up + last, down, former - latter, wrapped);

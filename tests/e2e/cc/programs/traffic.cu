@@ -228,7 +228,11 @@ template <class T, class Bits> static void add_hard_terms(int fraction_bits)
 {
     enum { TOTALS = 300, TERMS = 4 };
     const Bits sign = (Bits)1 << (8 * sizeof(T) - 1), infinite = (sign - 1) >> fraction_bits;
-    auto random = [state = 1ul]() mutable { return state ^= state << 13, state ^= state >> 7, state ^= state << 17; };
+    auto random = [state = 1ul]() mutable {
+        state ^= state << 13;
+        state ^= state >> 7;
+        return state ^= state << 17;
+    };
     std::vector<Bits> bits(TOTALS * TERMS);
     unsigned long long hash = 0;
     T *totals, *terms, got[TOTALS];
@@ -284,8 +288,10 @@ static void overlap_copies(bool registers)
     enum { PART = 1 << 17, PARTS = 4, ALL = PART * PARTS, SIZE = PART * sizeof(int) };
     std::vector<int> plain(2 * ALL + 3);
     int *in = &plain[3], *out = in + ALL, *x, *y;
-    if (registers) cudaHostRegister(in, PARTS * SIZE, 0), cudaHostRegister(out, PARTS * SIZE, 0);
-    if (!registers) cudaMallocHost(&in, PARTS * SIZE), cudaMallocHost(&out, PARTS * SIZE);
+    for (int **host : {&in, &out}) {
+        if (registers) cudaHostRegister(*host, PARTS * SIZE, 0);
+        if (!registers) cudaMallocHost(host, PARTS * SIZE);
+    }
     cudaMalloc(&x, PARTS * SIZE);
     cudaMalloc(&y, PARTS * SIZE);
     for (int turn = 0; turn < 2; turn++) {
@@ -316,7 +322,8 @@ static void overlap_copies(bool registers)
     cudaMemcpyAsync(out, in, SIZE, cudaMemcpyHostToHost);
     cudaMemcpy(in, x, SIZE, cudaMemcpyDeviceToHost);
     for (int i = 0; i < PART; i++) EXPECT(in[i] == (i % 64 ? 0x01010101 : 3 * (i + 1)));
-    if (registers) cudaHostUnregister(in), cudaHostUnregister(out);
+    if (registers) cudaHostUnregister(in);
+    if (registers) cudaHostUnregister(out);
 }
 
 // Each launch may write anywhere, and changes one byte. The host changes others in between, also back to old values.
@@ -348,7 +355,8 @@ int main(int, char **words)
     if (!strcmp(words[1], "stray")) leave_managed_memory();
     if (!strcmp(words[1], "waits")) wait_in_loops();
     if (!strcmp(words[1], "sums")) add_in_loops();
-    if (!strcmp(words[1], "terms")) add_hard_terms<float, unsigned>(23), add_hard_terms<double, unsigned long>(52);
+    if (!strcmp(words[1], "terms")) add_hard_terms<float, unsigned>(23);
+    if (!strcmp(words[1], "terms")) add_hard_terms<double, unsigned long>(52);
     if (!strcmp(words[1], "guards")) write_by_index(atoi(words[2]), atoi(words[3]));
     if (!strcmp(words[1], "overlap")) overlap_copies(!strcmp(words[2], "registered"));
     if (!strcmp(words[1], "pages")) change_few_pages();

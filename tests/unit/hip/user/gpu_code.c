@@ -172,7 +172,8 @@ static void loops_with_a_stride_have_four_loads_in_flight(void **state)
 {
     struct slice ptx = image_of("sm_75", "unsigned x = 0; for (int i = t; i < n; i += gridDim.x) x += v[i]; v[t] = x;");
     assert_int_equal(count_in_ptx(ptx, "ld.global.b32") + count_in_ptx(ptx, "ld.global.u32"), 4 + 1);
-    ptx = image_of("sm_75", "unsigned x = 0; _Pragma(\"unroll 1\") for (int i = t; i < n; i += 9) x += v[i]; v[t] = x;");
+    ptx =
+        image_of("sm_75", "unsigned x = 0; _Pragma(\"unroll 1\") for (int i = t; i < n; i += 9) x += v[i]; v[t] = x;");
     assert_int_equal(count_in_ptx(ptx, "ld.global.b32") + count_in_ptx(ptx, "ld.global.u32"), 1);
 }
 
