@@ -121,6 +121,7 @@ static int open_block(struct host *h, enum mycel_host_memory kind, size_t bytes,
     if (kind == MYCEL_HOST_ON_THE_DEVICE) {
         const int fault = host_check(queue_await_room(h->queue));
         if (fault) return fault;
+        host_make_room(h, bytes);
         const int failure = mycel_array_open(h->queue, bytes, HOST_ALIGNMENT, &b.array);
         if (failure == MYCEL_LIMIT || failure == MYCEL_NO_MEMORY)
             return host_refuse(MYCEL_HOST_MEMORY, "%s", mycel_explain());

@@ -64,6 +64,7 @@ void host_free_all(void);                             // but pinned memory and v
 // After a pull, while the mirror has the twin's bytes: opens the block's snapshot, or drops it.
 int host_review_snapshot(struct host *h, struct host_block *b, size_t pulled, size_t changed);
 void host_drop_snapshot(struct host_block *b);
+void host_make_room(struct host *h, size_t bytes);  // for a further array: drops all snapshots if they crowd it
 int host_update_snapshot(struct host_block *b, size_t offset, size_t size);  // behind a push of these bytes
 // Waits. `marks`, of malloc, has a byte for each page, which is 0 if the mirror has the twin's bytes there. Only those
 // between the offsets are set, and the caller must pull the marked ones. NULL: all count as marked.

@@ -39,6 +39,7 @@ static uint64_t pinned_begin = UINT64_MAX, pinned_end;  // around all pinned and
 
 static uint64_t uploaded;  // by large copies, while no kernel has followed stored pointers
 static bool has_followed;
+static uint64_t pulled_managed;  // bytes, by the last synchronisation
 
 // ---- blocks ----
 
@@ -181,6 +182,7 @@ static int open_array(struct host *h, struct host_block *b)
     const int error = list_block(b);
     if (error || !has_mirrors(h)) return error ? error : adopt_view(h, b, &b->array);
     warn_of_pieces(b);
+    host_make_room(h, b->size);
     unpin(b);
     if (!b->twin && !(b->twin = calloc(b->size, 1)))
         return host_refuse(MYCEL_HOST_FAULT, "out of memory for a copy of %zu bytes of shared memory", b->size);
@@ -275,21 +277,18 @@ static int pull(struct host *h, struct host_block *b)
     free(p.marks);
     free(p.fetched);
     b->array->changed_end = 0;
+    if (b->kind == MYCEL_HOST_MANAGED) pulled_managed += p.pulled;
     return error ? error : host_review_snapshot(h, b, p.pulled, p.changed);
 }
 
-// Nothing tells which bytes the host will read, so a synchronisation fetches all that kernels may have written.
-static void warn_of_costly_pulls(void)
+// Nothing tells which bytes the host will read, so a synchronisation fetches all that kernels have changed.
+static void warn_of_costly_pulls(uint64_t bytes)
 {
     static uint64_t count;
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < listed_count; i++)
-        if (is_ahead(listed[i]) && listed[i]->kind == MYCEL_HOST_MANAGED)
-            bytes += listed[i]->array->changed_end - listed[i]->array->changed_begin;
     if (bytes < COSTLY_PULL || ++count != COSTLY_PULLS) return;
     (void)host_refuse(
         MYCEL_HOST_OK,
-        "warning: each synchronisation fetches all managed memory that kernels may have written from the mesh, %llu "
+        "warning: each synchronisation fetches all managed memory that kernels have changed from the mesh, %llu "
         "MiB this time. Synchronise less often, or use Malloc for arrays that the host doesn't read",
         (unsigned long long)(bytes >> 20));
 }
@@ -298,9 +297,10 @@ int host_settle(struct host *h)
 {
     if (!h->is_unsettled) return MYCEL_HOST_OK;
     int error = host_has_failed() ? MYCEL_HOST_FAULT : host_check(mycel_queue_wait(h->queue));
-    if (h->mesh && !error) warn_of_costly_pulls();
+    pulled_managed = 0;
     for (uint32_t i = 0; i < listed_count && !error; i++)
         if (is_ahead(listed[i])) error = pull(h, listed[i]);
+    if (h->mesh && !error) warn_of_costly_pulls(pulled_managed);
     if (!error) h->is_unsettled = h->has_follower = false, h->settlements++;
     return error;
 }

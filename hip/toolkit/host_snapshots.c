@@ -1,4 +1,4 @@
-// Snapshots of mirrors (host_memory.h). A snapshot is an array beside a mirror on this machine's GPUs, with the twin's
+// Snapshots of mirrors (host_memory.h). A snapshot is an array beside a mirror, on GPUs or on a mesh, with the twin's
 // bytes. A kernel compares the two, so that a pull fetches only the pages that the device has changed. That takes
 // memory and a launch, so a block gets one only after a pull that was mostly in vain.
 //
@@ -25,6 +25,8 @@ static const char source[] =
     "}\n";
 _Static_assert(HOST_PAGE == 512 * 8 && THREADS == 128, "as in the source");
 
+static size_t snapshot_count;
+
 // NULL: it can't be compiled, and pulls stay whole.
 static struct mycel_code *find_code(const struct host *h)
 {
@@ -46,6 +48,7 @@ static struct mycel_code *find_code(const struct host *h)
 
 void host_drop_snapshot(struct host_block *b)
 {
+    snapshot_count -= b->snapshot != NULL;
     mycel_array_close(b->snapshot);
     mycel_array_close(b->marks);
     b->snapshot = b->marks = NULL;
@@ -54,17 +57,25 @@ void host_drop_snapshot(struct host_block *b)
 // The program's own arrays mustn't lack room because of them.
 static bool has_room(const struct host *h, size_t bytes)
 {
-    return h->queue->bytes + bytes <= array_devices_total_memory(h->queue->devices) / 2;
+    const uint64_t memory = h->queue->devices ? array_devices_total_memory(h->queue->devices) : h->queue->capacity;
+    return h->queue->bytes + bytes <= memory / 2;
+}
+
+void host_make_room(struct host *h, size_t bytes)
+{
+    if (!snapshot_count || has_room(h, bytes)) return;
+    for (struct host_block *b = host_first_block(); b; b = b->next) host_drop_snapshot(b);
 }
 
 int host_review_snapshot(struct host *h, struct host_block *b, size_t pulled, size_t changed)
 {
     const size_t size = mycel_array_bytes(b->array);
-    if (b->snapshot && !has_room(h, 0)) host_drop_snapshot(b);
+    host_make_room(h, 0);
     const bool pays = pulled >= PULLED_LEAST && changed < pulled / 2 && size < BYTES_MOST;
-    if (b->snapshot || !pays || !h->queue->devices || !has_room(h, size)) return MYCEL_HOST_OK;
-    if (!mycel_array_open(h->queue, size, HOST_ALIGNMENT, &b->snapshot) &&
-        !mycel_array_open(h->queue, size / HOST_PAGE, 0, &b->marks))
+    if (b->snapshot || !pays || !has_room(h, size)) return MYCEL_HOST_OK;
+    if (mycel_array_open(h->queue, size, HOST_ALIGNMENT, &b->snapshot)) return MYCEL_HOST_OK;
+    snapshot_count++;
+    if (!mycel_array_open(h->queue, size / HOST_PAGE, 0, &b->marks))
         return host_update_snapshot(b, 0, size);
     host_drop_snapshot(b);
     return MYCEL_HOST_OK;
@@ -89,7 +100,8 @@ int host_mark_changes(struct host *h, struct host_block *b, size_t begin, size_t
     }
     (*marks)[pages] = 1;
     if (!count) return MYCEL_HOST_OK;
-    const bool is_spread = array_devices_have_spread(h->queue->devices, b->array);  // the kernel goes to the bytes
+    // The kernel goes to the bytes.
+    const bool is_spread = h->mesh || array_devices_have_spread(h->queue->devices, b->array);
     const struct mycel_call call = {code,
                                     {count * THREADS, 1, 1},
                                     MYCEL_CALL_UNTRACED | (is_spread ? 0 : MYCEL_CALL_ONE_HOST),

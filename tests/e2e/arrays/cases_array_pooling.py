@@ -58,3 +58,12 @@ def threads_wait_for_elements_and_totals_for_nobody(world: World) -> None:
     equal(ran.stdout, f"0 wrong, {1 << 24}\n", "the solver's output")
     expect(places_in(ran.stderr)["overlaps"] > 5, f"launches have waited for each other: {ran.stderr}")
     equal(ran.stderr.count("each synchronisation fetches all managed memory"), 1, "the warnings about managed memory")
+
+
+@case
+def a_mesh_sends_only_changed_pages(world: World) -> None:
+    """Four holders compare managed memory with its snapshot, so that a loop's synchronisations aren't costly."""
+    start(world, world.binary, "cc", os.path.join(ROOT, "tests/e2e/cc/programs/traffic.cu"))
+    ran = start(world, "./a.out", "pages", "1800001", MYCEL_FAKE_TRACE=world.path("phases"), **open_pool(world, 36))
+    equal(ran.stdout, "cudaSuccess\n", "the output")
+    expect("each synchronisation fetches" not in ran.stderr, ran.stderr)

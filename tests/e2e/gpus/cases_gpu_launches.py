@@ -181,7 +181,7 @@ def only_changed_pages_come_back(world: World) -> None:
     """Of managed memory that isn't the driver's, on one GPU and on two."""
     build(world, "traffic.cu")
     for env in ({}, {"MYCEL_FAKE_DEVICES": "2", "MYCEL_SPREAD": "2"}):
-        ran = start(world, "./a.out", "pages", **on_gpu(world, "CUDA") | env)
+        ran = start(world, "./a.out", "pages", "800001", **on_gpu(world, "CUDA") | env)
         equal(ran.stdout, "cudaSuccess\n", f"the output with {env}")
         fetched = sum(size for call, size in phases(world)["pages"] if call == "download")
         expect(fetched <= 20 * 3 * 4096, f"{fetched} bytes for 20 synchronisations with {env}")

@@ -327,22 +327,21 @@ static void overlap_copies(bool registers)
 }
 
 // Each launch may write anywhere, and changes one byte. The host changes others in between, also back to old values.
-static void change_few_pages()
+static void change_few_pages(int size)
 {
-    enum { SIZE = 800001 };
-    std::vector<char> expected(SIZE);
+    std::vector<char> expected(size);
     char *x;
     int *place;
-    cudaMallocManaged(&x, SIZE);
+    cudaMallocManaged(&x, size);
     cudaMalloc(&place, 4);
     for (int turn = 0; turn < 22; turn++) {
-        const int chosen = turn == 9 ? SIZE - 1 : turn / 2 * 70001;
+        const int chosen = turn == 9 ? size - 1 : turn / 2 * 70001;
         if (turn == 2) begin_phase("pages");
         cudaMemcpy(place, &chosen, 4, cudaMemcpyHostToDevice);
         put<<<1, 1>>>(x, place);
         cudaDeviceSynchronize();
         expected[chosen] = 1;
-        EXPECT(!memcmp(x, expected.data(), SIZE));
+        EXPECT(!memcmp(x, expected.data(), size));
         x[chosen] = expected[chosen] = turn % 2 * 7;
     }
     begin_phase("rest");
@@ -359,6 +358,6 @@ int main(int, char **words)
     if (!strcmp(words[1], "terms")) add_hard_terms<double, unsigned long>(52);
     if (!strcmp(words[1], "guards")) write_by_index(atoi(words[2]), atoi(words[3]));
     if (!strcmp(words[1], "overlap")) overlap_copies(!strcmp(words[2], "registered"));
-    if (!strcmp(words[1], "pages")) change_few_pages();
+    if (!strcmp(words[1], "pages")) change_few_pages(atoi(words[2]));
     puts(cudaGetErrorName(cudaDeviceSynchronize()));
 }
