@@ -39,6 +39,7 @@ enum {
     X(maxBlocksPerMultiProcessor, 106, MAX_BLOCKS_PER_MULTIPROCESSOR, 25, MaxBlocksPerMultiProcessor)                \
     X(regsPerMultiprocessor, 82, MAX_REGISTERS_PER_MULTIPROCESSOR, 72, MaxRegistersPerMultiprocessor)                \
     X(sharedMemPerMultiprocessor, 81, MAX_SHARED_MEMORY_PER_MULTIPROCESSOR, 10002, MaxSharedMemoryPerMultiprocessor) \
+    X(sharedMemPerBlockOptin, 97, MAX_SHARED_MEMORY_PER_BLOCK_OPTIN, 74, MaxSharedMemoryPerBlock)                    \
     X(major, 75, COMPUTE_CAPABILITY_MAJOR, 23, ComputeCapabilityMajor)                                               \
     X(minor, 76, COMPUTE_CAPABILITY_MINOR, 61, ComputeCapabilityMinor)                                               \
     X(clockRate, 13, CLOCK_RATE, 5, ClockRate)                                                                       \

@@ -299,6 +299,7 @@ long long mycel_host_true_property(const char *field, long long usual)
     int value = 0;
     const bool is_known = gpu && gpu_device_property(gpu, field, &value);
     (void)host_leave(MYCEL_HOST_OK);
+    if (strcmp(field, "sharedMemPerBlockOptin") == 0) value = MIN(value, KERNEL_SHARED_MAX);
     return is_known ? value : usual;
 }
 

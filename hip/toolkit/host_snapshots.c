@@ -75,8 +75,7 @@ int host_review_snapshot(struct host *h, struct host_block *b, size_t pulled, si
     if (b->snapshot || !pays || !has_room(h, size)) return MYCEL_HOST_OK;
     if (mycel_array_open(h->queue, size, HOST_ALIGNMENT, &b->snapshot)) return MYCEL_HOST_OK;
     snapshot_count++;
-    if (!mycel_array_open(h->queue, size / HOST_PAGE, 0, &b->marks))
-        return host_update_snapshot(b, 0, size);
+    if (!mycel_array_open(h->queue, size / HOST_PAGE, 0, &b->marks)) return host_update_snapshot(b, 0, size);
     host_drop_snapshot(b);
     return MYCEL_HOST_OK;
 }

@@ -202,12 +202,20 @@ void host_reset_variables(struct host *h)
     }
 }
 
+// Files that instantiate the same template share its handle. An exact one's kernel serves all, whatever their order.
 struct host_kernel *host_find_kernel(const struct host *h, const void *handle, struct host_unit **unit)
 {
-    for (*unit = h->units; *unit && handle; *unit = (*unit)->next)
-        for (uint32_t i = 0; i < (*unit)->kernel_count; i++)
-            if ((*unit)->kernels[i].handle == handle) return &(*unit)->kernels[i];
-    return NULL;
+    struct host_kernel *found = NULL;
+    *unit = NULL;
+    for (struct host_unit *u = h->units; u && handle; u = u->next) {
+        for (struct host_kernel *k = u->kernels; k < u->kernels + u->kernel_count; k++) {
+            if (k->handle != handle || (found && k->is_native)) continue;
+            found = k;
+            *unit = u;
+            if (!k->is_native) return k;
+        }
+    }
+    return found;
 }
 
 int mycel_host_kernel_shared(const void *handle, size_t *bytes)

@@ -34,6 +34,7 @@ enum {
 // The operations in flight of which one may have done something.
 struct array_blame {
     const struct array_operation *first;
+    const struct mycel_code *others[3];  // the first of their further kernels, up to a NULL
     uint32_t count;
 };
 

@@ -22,6 +22,10 @@ enum {
 static void add_blame(struct array_blame *b, const struct array_operation *op)
 {
     if (!b->count++) b->first = op;
+    if (op->kind != ARRAY_LAUNCH || op->code == b->first->code) return;
+    size_t k = 0;
+    while (k + 1 < sizeof b->others / sizeof *b->others && b->others[k] && b->others[k] != op->code) k++;
+    if (!b->others[k]) b->others[k] = op->code;
 }
 
 bool array_gpu_is_busy(const struct array_gpu *g)
@@ -146,10 +150,13 @@ static void deliver_reads(const struct array_gpu *g, const struct array_gpu_fail
 // Keeps the failure whose cause may be the earliest.
 static void fail(struct array_gpu_failure *f, const struct array_gpu *g, struct array_blame blame, const char *cause)
 {
-    char name[2 * KERNEL_NAME_SIZE], others[64] = "";
+    char name[2 * KERNEL_NAME_SIZE], others[5 * KERNEL_NAME_SIZE] = "";
     if (f->err && f->op->serial <= blame.first->serial) return;
     array_operation_name(blame.first, name);
     if (blame.count > 1) snprintf(others, sizeof others, ", or a later one of %u in flight,", blame.count);
+    for (size_t k = 0; k < sizeof blame.others / sizeof *blame.others && blame.others[k]; k++)
+        snprintf(others + strlen(others), sizeof others - strlen(others), " %s %s,", k ? "or" : "perhaps of",
+                 blame.others[k]->bundle.signature.name);
     *f = (struct array_gpu_failure){.err = MYCEL_FAULT, .op = blame.first};
     snprintf(f->why, sizeof f->why, "%s%s failed on %s: %s", name, others, g->name, cause);
 }
@@ -244,7 +251,7 @@ static void check_totals(const struct array_gpu *g, const struct array_gpu_read 
     for (uint32_t k = 0, operand = 0; k < count; operand += k++ % 2) {
         while (r->op->operands[operand].kind < MYCEL_VALUE_SUM) operand++;
         if (r->is_merged ? ((const uint32_t *)fetched)[k] : !is_intact(gaps[k].at, ARRAY_GPU_GAP, ARRAY_GPU_PATTERN))
-            fail_outside(failure, g, (struct array_blame){r->op, 1}, operand, k % 2 == 0);
+            fail_outside(failure, g, (struct array_blame){r->op, .count = 1}, operand, k % 2 == 0);
     }
 }
 

@@ -4,7 +4,6 @@
 
 // The same on all machines, so that a program that sizes its grids by them gives the same bits.
 enum { MYCEL_PROCESSORS = 128, MYCEL_RESIDENT_THREADS = 2048, MYCEL_SHARED_BYTES = 48 << 10 };
-enum { MYCEL_SHARED_OPTIN_BYTES = 96 << 10 };  // for a kernel that asks by FuncSetAttribute
 
 // A native program sees the sizes and speeds of its GPU instead.
 #ifdef MYCEL_NATIVE
@@ -81,7 +80,7 @@ enum { MYCEL_SHARED_OPTIN_BYTES = 96 << 10 };  // for a kernel that asks by Func
     X(pciDomainID, PciDomainId, PciDomainID, 0)
 #define MYCEL_SIZES(X)                                                                                           \
     X(sharedMemPerBlock, MaxSharedMemoryPerBlock, MaxSharedMemoryPerBlock, MYCEL_SHARED_BYTES)                   \
-    X(sharedMemPerBlockOptin, MaxSharedMemoryPerBlockOptin, SharedMemPerBlockOptin, MYCEL_SHARED_OPTIN_BYTES)    \
+    X(sharedMemPerBlockOptin, MaxSharedMemoryPerBlockOptin, SharedMemPerBlockOptin, MYCEL_SHARED_BYTES)          \
     X(sharedMemPerMultiprocessor, MaxSharedMemoryPerMultiprocessor, SharedMemPerMultiprocessor, MYCEL_SHARED_BYTES) \
     X(maxSharedMemoryPerMultiProcessor, SharedMemory, MaxSharedMemoryPerMultiprocessor, MYCEL_SHARED_BYTES)      \
     X(totalConstMem, TotalConstantMemory, TotalConstantMemory, 64 << 10)                                         \

@@ -128,3 +128,20 @@ def native_kernels_are_not_compared(world: World) -> None:
     equal(start(world, "./a.out", "fusion", **on_mesh).stdout, FUSED, "the rest of a product on the mesh")
     said = start(world, "./a.out", "fusion", status=207, MYCEL_AUDITS="5", **on_mesh).stderr
     expect("MYCEL_AUDITS can't compare a native kernel" in said, said)
+
+
+@case
+def a_shared_template_stays_exact(world: World) -> None:
+    """A native file doesn't change the bits of an exact one that has the same kernel, in either order of the files."""
+    common = "template <class T> __global__ void rest(T a, T c, T *out) { *out = a * a - c; }\n"
+    world.file("native.cu", common + "void launch(float *out) { rest<<<1, 1>>>(1.f, 1.f, out); }")
+    world.file("exact.cu", "#include <stdio.h>\n" + common + """int main() {
+        float *out;
+        cudaMallocManaged(&out, 4);
+        rest<<<1, 1>>>(0x1.001p0f, 0x1.002p0f, out);
+        if (!cudaDeviceSynchronize()) printf("%a", *out); }""")
+    start(world, world.binary, "cc", "-c", "exact.cu")
+    start(world, world.binary, "cc", "-c", "--native", "native.cu")
+    for objects in (("exact.o", "native.o"), ("native.o", "exact.o")):
+        start(world, world.binary, "cc", *objects)
+        equal(start(world, "./a.out", **on_gpu(world)).stdout, "0x0p+0", f"the rest with {objects}")

@@ -160,6 +160,8 @@ def a_gpu_rounds_totals_and_checks_gaps(world: World) -> None:
         said = start(world, "./a.out", "guards", str(place), str(offset), status=1, **on_gpu(world, "CUDA")).stderr
         kernel, side = "add_beside" if offset else "put", "before" if place < 0 else "past the end of"
         expect(f"launch 12 of kernel {kernel} failed on nvidia:0" in said and side in said, said)
+    said = start(world, "./a.out", "flight", status=1, **on_gpu(world, "CUDA")).stderr
+    expect("launch 3 of kernel tick, or a later one of 2 in flight, perhaps of put, failed" in said, said)
 
 
 @case

@@ -23,7 +23,7 @@ static int run_large(int bytes)
     cudaFuncAttributes attributes;
     cudaGetDeviceProperties(&device, 0);
     cudaMalloc(&out, THREADS * sizeof first);
-    if (device.sharedMemPerBlock != 48 << 10 || device.sharedMemPerBlockOptin != 96 << 10) return 2;
+    if (device.sharedMemPerBlock != 48 << 10 || device.sharedMemPerBlockOptin != 48 << 10) return 2;
     if (bytes > 48 << 10) {
         large<<<1, THREADS, bytes>>>(out, bytes / 4);
         if (cudaGetLastError() != cudaErrorInvalidValue) return 3;

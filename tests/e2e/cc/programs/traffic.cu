@@ -347,8 +347,22 @@ static void change_few_pages(int size)
     begin_phase("rest");
 }
 
+// The driver tells only that one of the launches in flight has failed.
+static void fail_in_flight()
+{
+    int *x;
+    cudaMalloc(&x, 8);
+    cudaMemset(x, 0, 8);
+    for (int turn = 0; turn < 3; turn++) {
+        cudaDeviceSynchronize();
+        tick<<<1, 1>>>(x);
+        put<<<1, 1>>>(turn < 2 ? (char *)x + 4 : nullptr, x);
+    }
+}
+
 int main(int, char **words)
 {
+    if (!strcmp(words[1], "flight")) fail_in_flight();
     if (!strcmp(words[1], "copies")) copy_both_ways();
     if (!strcmp(words[1], "managed")) share_managed_memory();
     if (!strcmp(words[1], "stray")) leave_managed_memory();

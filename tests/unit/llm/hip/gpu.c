@@ -174,10 +174,11 @@ static void every_call_may_fail(void **state)
                                             DRIVER_CALLS_AMD(NAME_OF_ONE)};
     // What may fail without harm to the work: facts, an event's time, and giving back.
     static const char *const harmless[] = {
-        "version",         "name",      "memory",        "pci",           "attribute",    "error_text",
-        "event_wait",      "event_ms",  "event_close",   "stream_close",  "module_close", "free",
-        "context_release", "host_free", "context_flags", "device_flags",  "memory_left",  "function_attribute",
-        "occupancy",       "host_pin",  "host_unpin",    "alloc_managed", "stream_query"};
+        "version",         "name",        "memory",        "pci",           "attribute",    "error_text",
+        "event_wait",      "event_ms",    "event_close",   "stream_close",  "module_close", "free",
+        "context_release", "host_free",   "context_flags", "device_flags",  "memory_left",  "function_attribute",
+        "occupancy",       "host_pin",    "host_unpin",    "alloc_managed", "stream_query", "can_link",
+        "context_link",    "device_link", "function_set"};
     for (int amd = 0; amd < 2; amd++) {
         const char *name = amd ? "amd:1" : "nvidia:0";
         for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
