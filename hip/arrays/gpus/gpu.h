@@ -31,10 +31,12 @@ enum {
     ARRAY_GPU_CLAIMS = 1024,           // .. the claims in front of them, until the streams are joined
 };
 
+enum { ARRAY_BLAMED_OTHERS = 3 };
+
 // The operations in flight of which one may have done something.
 struct array_blame {
     const struct array_operation *first;
-    const struct mycel_code *others[3];  // the first of their further kernels, up to a NULL
+    const struct mycel_code *others[ARRAY_BLAMED_OTHERS];  // the first of their further kernels, up to a NULL
     uint32_t count;
 };
 

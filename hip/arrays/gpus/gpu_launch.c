@@ -24,7 +24,7 @@ static void add_blame(struct array_blame *b, const struct array_operation *op)
     if (!b->count++) b->first = op;
     if (op->kind != ARRAY_LAUNCH || op->code == b->first->code) return;
     size_t k = 0;
-    while (k + 1 < sizeof b->others / sizeof *b->others && b->others[k] && b->others[k] != op->code) k++;
+    while (k + 1 < ARRAY_BLAMED_OTHERS && b->others[k] && b->others[k] != op->code) k++;
     if (!b->others[k]) b->others[k] = op->code;
 }
 
@@ -154,7 +154,7 @@ static void fail(struct array_gpu_failure *f, const struct array_gpu *g, struct 
     if (f->err && f->op->serial <= blame.first->serial) return;
     array_operation_name(blame.first, name);
     if (blame.count > 1) snprintf(others, sizeof others, ", or a later one of %u in flight,", blame.count);
-    for (size_t k = 0; k < sizeof blame.others / sizeof *blame.others && blame.others[k]; k++)
+    for (size_t k = 0; k < ARRAY_BLAMED_OTHERS && blame.others[k]; k++)
         snprintf(others + strlen(others), sizeof others - strlen(others), " %s %s,", k ? "or" : "perhaps of",
                  blame.others[k]->bundle.signature.name);
     *f = (struct array_gpu_failure){.err = MYCEL_FAULT, .op = blame.first};

@@ -172,13 +172,13 @@ static void every_call_may_fail(void **state)
 #define NAME_OF_ONE(field, symbol, arguments) #field,
     static const char *const calls[] = {DRIVER_CALLS(NAME) DRIVER_CALLS_NVIDIA(NAME_OF_ONE)
                                             DRIVER_CALLS_AMD(NAME_OF_ONE)};
-    // What may fail without harm to the work: facts, an event's time, and giving back.
+    // What may fail without harm to the work: facts, an event's time, giving back, and what only arrays call.
     static const char *const harmless[] = {
         "version",         "name",        "memory",        "pci",           "attribute",    "error_text",
         "event_wait",      "event_ms",    "event_close",   "stream_close",  "module_close", "free",
         "context_release", "host_free",   "context_flags", "device_flags",  "memory_left",  "function_attribute",
         "occupancy",       "host_pin",    "host_unpin",    "alloc_managed", "stream_query", "can_link",
-        "context_link",    "device_link", "function_set"};
+        "context_link",    "device_link", "function_set",  "stream_follow"};
     for (int amd = 0; amd < 2; amd++) {
         const char *name = amd ? "amd:1" : "nvidia:0";
         for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
