@@ -19,6 +19,7 @@
 #include "node/control/control_server.h"
 #include "node/control/names.h"
 #include "node/folder_glob.h"
+#include "node/home/members_file.h"
 #include "node/home/self.h"
 #include "node/job/ranks.h"
 #include "node/protocol.h"
@@ -357,6 +358,8 @@ static struct warm_channel *open_channel(struct tasks *tasks, const struct warm_
         snprintf(why, TASK_WHY_SIZE, "%s", obstacle ? obstacle : "has too many workers");
         return NULL;
     }
+    // After a crash, this peer runs the spool's jobs only if it still knows their starter, who may be away by then.
+    (void)members_file_flush(all->parts->members, &(bool){false});
     name_tombstone(tombstone, &order->member);
     if (!spool) return refuse_channel(c, home_has(&tasks->rt->home, tombstone) ? SPOOL_IS_DELETED : SPOOL_IS_ABSENT);
     if (spool->state == SPOOL_DELETING) return refuse_channel(c, SPOOL_IS_BEING_DELETED);
