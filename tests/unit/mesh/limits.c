@@ -262,6 +262,12 @@ static void a_stranger_is_bounded_by_its_bytes(void **state)
     until((links_stats(peers[0].links, &all), all.strangers) == 0);
     open_peer(3);
     dial(3, 0);
+    until(joined(0, 3) || peers[3].dial_failed);
+    // The stranger's message may come so late that it counts for the next connection with its descriptor.
+    if (peers[3].dial_failed) {
+        assert_int_equal(refused_of(0, LINK_MALFORMED), 1);
+        dial(3, 0);
+    }
     until(joined(0, 3));
 }
 
