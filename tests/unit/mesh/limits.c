@@ -244,6 +244,14 @@ static void stranger_close(struct stranger *s)
     zmq_ctx_term(s->context);
 }
 
+// Unlike the count of strangers, it includes one that is shut but not yet closed.
+static bool has_connections(const struct links *l)
+{
+    for (uint32_t i = 0; i < l->conn_count; i++)
+        if (l->conns[i].state != CONN_FREE) return true;
+    return false;
+}
+
 // libzmq holds a frame, or a message of many, until it is whole: the connection is shut long before.
 static void a_stranger_is_bounded_by_its_bytes(void **state)
 {
@@ -260,14 +268,9 @@ static void a_stranger_is_bounded_by_its_bytes(void **state)
     assert_int_equal(all.refused[LINK_NO_HELLO], 0);
     stranger_close(&s);
     until((links_stats(peers[0].links, &all), all.strangers) == 0);
+    until(!has_connections(peers[0].links));  // a late message could count for the next one with its descriptor
     open_peer(3);
     dial(3, 0);
-    until(joined(0, 3) || peers[3].dial_failed);
-    // The stranger's message may come so late that it counts for the next connection with its descriptor.
-    if (peers[3].dial_failed) {
-        assert_int_equal(refused_of(0, LINK_MALFORMED), 1);
-        dial(3, 0);
-    }
     until(joined(0, 3));
 }
 
