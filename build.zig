@@ -80,6 +80,8 @@ pub const Context = struct {
         if (c.without_avx512) {
             root.addCMacro("cpu_kernels_avx512", "cpu_kernels_avx2");
             root.addCMacro("answer_vnni", "answer_avx2");
+            root.addCMacro("int8_multiply_avx512", "int8_multiply_avx2");
+            root.addCMacro("int8_multiply_vnni", "int8_multiply_avx2");
         }
         for (sources.filesOf(b, module)) |file| {
             const isa = sources.isaOf(file) orelse continue;

@@ -27,7 +27,7 @@ static double loss_by(struct hip_device *device, struct hip_stream *stream, cons
     hip_stream_profile(stream, profile);
     check(!hip_alloc(device, size, &adapter));
     check(!model_open(&model, device, stream, &config, model_base_weights(m->base),
-                      (struct model_plan){MODEL_ADAPTER_ROWS, KEEPS_INPUT}));
+                      (struct model_plan){MODEL_ADAPTER_ROWS, KEEPS_INPUT, false}));
     for (uint32_t w = 0; w < windows; w++) {
         float losses[WINDOW];
         const size_t from = (count - WINDOW - 1) / windows * w;

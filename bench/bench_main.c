@@ -13,6 +13,7 @@
 #include "bench/mesh_node.h"
 #include "bench/report.h"
 #include "bench/tasks.h"
+#include "bench/profiles.h"
 #include "bench/tokens.h"
 #include "bench/units.h"
 #include "bench/user_kernels.h"
@@ -52,6 +53,7 @@ static const struct entry table[] = {
 #if HAS_LEARN
     {"learn", bench_learn, false, NULL},
 #endif
+    {"profiles", bench_profiles, false, BENCH_PROFILES_PARTS},
     {"tokens", bench_tokens, false, BENCH_TOKENS_PARTS},
     {"units", bench_units, false, BENCH_UNITS_PARTS},
     {"answer", bench_answer, false, BENCH_ANSWER_PARTS},

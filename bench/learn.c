@@ -112,7 +112,7 @@ static bool train_alone(const struct contest *c, uint64_t seed, uint32_t batch, 
     config.batch = batch;
     hyper.inner_rate = rate;
     enum core_err err = params ? inner_state_open(&state, &config) : CORE_ERR_NO_MEMORY;
-    if (!err) err = trainer_open(&trainer, c->device, &config, c->frozen, 0, why);
+    if (!err) err = trainer_open(&trainer, c->device, &config, c->frozen, HIP_PROFILE_REPRO_FP32, 0, why);
     struct train_task task = task_of(c, seed, &hyper);
     if (!err) tensors_init(&config, seed, params);
     if (!err) trainer_set_profile(trainer, profile);
@@ -149,7 +149,7 @@ static enum core_err mesh_open(struct mesh *m, const struct contest *c, char *wh
     if (!m->params || !m->momentum || !m->update || !m->sums) return CORE_ERR_NO_MEMORY;
     enum core_err err = CORE_ERR_OK;
     for (uint32_t i = 0; !err && i < PEERS; i++) err = inner_state_open(&m->states[i], &c->config);
-    return err ? err : trainer_open(&m->trainer, c->device, &c->config, c->frozen, 0, why);
+    return err ? err : trainer_open(&m->trainer, c->device, &c->config, c->frozen, HIP_PROFILE_REPRO_FP32, 0, why);
 }
 
 static void mesh_close(struct mesh *m)
@@ -356,7 +356,7 @@ static bool run_base(struct contest *c)
     char why[CONFIG_WHY_SIZE] = "";
     struct trainer *trainer = NULL;
     float *params = calloc(c->elements, sizeof *params);
-    enum core_err err = params ? trainer_open(&trainer, c->device, &c->config, c->frozen, 0, why) : CORE_ERR_NO_MEMORY;
+    enum core_err err = params ? trainer_open(&trainer, c->device, &c->config, c->frozen, HIP_PROFILE_REPRO_FP32, 0, why) : CORE_ERR_NO_MEMORY;
     if (!err) err = trainer_evaluate(trainer, params, &c->data, BASE_WINDOWS, NULL, NULL, &before);
     trainer_close(trainer);
     free(params);

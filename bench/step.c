@@ -10,13 +10,15 @@
 #include "bench/usage.h"
 #include "core/check.h"
 #include "llm/hip/device.h"
+#include "llm/model/synthetic.h"
 #include "llm/model/trainer.h"
 
 enum {
     TEXT_SIZE = 1 << 16,
     STEPS_MAX = 16,
     TURNS_MAX = 64,
-    ALL = STEP_RIVALS + 2,
+    PROFILES = 3,
+    ALL = STEP_RIVALS + PROFILES,
     WINDOWS = 4,  // of a language model's step, so long each:
     WINDOW = 256,
 };
@@ -53,14 +55,16 @@ struct stand {
     uint32_t threads;
     struct dataset data;
     struct hyper_parameters hyper;
-    struct trainer *trainer;
+    enum hip_profile profiles[PROFILES];  // the default first
+    struct trainer *trainers[PROFILES];
+    uint32_t profile_count;
     struct inner_state state;
     float *params;
     double *seconds, last;  // of the steps under way
     uint32_t taken;
     struct step_rival rivals[STEP_RIVALS];
     uint32_t rival_count;
-    // A step's median in each turn: ours, the others' and, of a language model, ours by repro-fp32.
+    // A step's median in each turn: ours, the others', and ours in further profiles.
     double taken_by[ALL][TURNS_MAX];
     uint32_t turns;
     char *why;  // CONFIG_WHY_SIZE bytes
@@ -77,7 +81,7 @@ static bool stop_watch(void *context, uint32_t step, uint32_t steps, double loss
     return true;
 }
 
-static enum core_err run_ours(struct stand *s, uint32_t steps, double *seconds)
+static enum core_err run_ours(struct stand *s, uint32_t which, uint32_t steps, double *seconds)
 {
     struct train_result result;
     struct train_task task = {.data = &s->data,
@@ -90,7 +94,7 @@ static enum core_err run_ours(struct stand *s, uint32_t steps, double *seconds)
     s->seconds = seconds;
     s->taken = 0;
     s->last = bench_work_now(s->threads);
-    return trainer_train_local(s->trainer, &task, &s->state, s->params, &result);
+    return trainer_train_local(s->trainers[which], &task, &s->state, s->params, &result);
 }
 
 static int ascending(const void *a, const void *b)
@@ -101,7 +105,7 @@ static int ascending(const void *a, const void *b)
 
 static uint32_t runners(const struct stand *s)
 {
-    return 1 + s->rival_count + (s->frozen ? 1 : 0);
+    return s->rival_count + s->profile_count;
 }
 
 // One turn of everybody: the median of `steps` steps, after one that finds its caches cold where there are several.
@@ -111,8 +115,7 @@ static enum core_err take_turn(struct stand *s, uint32_t steps)
     uint32_t cold = steps > 1 ? 1 : 0;
     for (uint32_t i = 0; i < runners(s); i++) {
         if (i == 0 || i > s->rival_count) {
-            trainer_set_profile(s->trainer, s->frozen && !i ? HIP_PROFILE_LESSON_Q8 : HIP_PROFILE_REPRO_FP32);
-            enum core_err err = run_ours(s, steps + cold, seconds);
+            enum core_err err = run_ours(s, i ? i - s->rival_count : 0, steps + cold, seconds);
             if (err) return err;
         } else if (!step_rival_run(&s->rivals[i - 1], steps + cold, seconds)) {
             return CORE_ERR_IO;
@@ -147,7 +150,7 @@ static void report(struct bench *b, struct stand *s)
     row.less_is_better = true;
     snprintf(row.name, sizeof row.name, "step %s, %u thread%s", c->name, s->threads, s->threads == 1 ? "" : "s");
     for (uint32_t i = 0; i + 1 < runners(s); i++) {
-        row.beside = i < s->rival_count ? s->rivals[i].name : "repro-fp32";
+        row.beside = i < s->rival_count ? s->rivals[i].name : hip_profile_name(s->profiles[i + 1 - s->rival_count]);
         row.beside_value = times[i + 1].median * 1e3;
         row.ratio = times[i + 1].ratio, row.ratio_spread = times[i + 1].ratio_spread;
         bench_report(b, &row);
@@ -186,9 +189,11 @@ static void open_rivals(struct bench *b, struct stand *s)
 static enum core_err turns(struct bench *b, struct stand *s)
 {
     double first[3];
-    enum core_err err = run_ours(s, 1, first);
+    enum core_err err = CORE_ERR_OK;
+    for (uint32_t i = s->profile_count; i-- > 0 && !err;) err = run_ours(s, i, 1, first);
+    if (err) return err;
     bool brief = first[0] < 1;
-    if (!err && brief) err = run_ours(s, 3, first);
+    if (brief) err = run_ours(s, 0, 3, first);
     if (err) return err;
     if (bench_compare(b)) open_rivals(b, s);
     uint32_t steps = brief ? 10 : 1, least = brief ? 7 : 3;
@@ -209,14 +214,18 @@ static enum core_err measure(struct bench *b, struct stand *s)
     s->hyper = s->frozen ? hyper_of_adapter() : hyper_defaults();
     s->params = malloc(tensors_elements(s->config) * sizeof *s->params);
     enum core_err err = s->params ? inner_state_open(&s->state, s->config) : CORE_ERR_NO_MEMORY;
-    if (!err) err = trainer_open(&s->trainer, device, s->config, s->frozen, 0, s->why);
+    if (s->frozen) s->profiles[s->profile_count++] = HIP_PROFILE_LESSON_Q8;
+    s->profiles[s->profile_count++] = HIP_PROFILE_REPRO_INT8;
+    s->profiles[s->profile_count++] = HIP_PROFILE_REPRO_FP32;
+    for (uint32_t i = 0; i < s->profile_count && !err; i++)
+        err = trainer_open(&s->trainers[i], device, s->config, s->frozen, s->profiles[i], 0, s->why);
     if (!err) {
         tensors_init(s->config, 1, s->params);
         err = turns(b, s);
     }
     if (!err) report(b, s);
     for (uint32_t i = 0; i < s->rival_count; i++) step_rival_close(&s->rivals[i]);
-    trainer_close(s->trainer);
+    for (uint32_t i = 0; i < s->profile_count; i++) trainer_close(s->trainers[i]);
     inner_state_close(&s->state);
     free(s->params);
     hip_stream_close(stream);
@@ -232,7 +241,9 @@ static int finish(enum core_err err, const char *why)
 
 static int presets(struct bench *b, uint32_t from, uint32_t many)
 {
-    static const char *const names[] = {"small", "baby"};
+    static const char *const names[] = {"small", "baby", "100m"};
+    struct model_config large = synthetic_100m();
+    if (!bench_full(b)) large.batch = 2;
     char why[CONFIG_WHY_SIZE] = "";
     enum core_err err = CORE_ERR_OK;
     uint8_t *text = malloc(TEXT_SIZE);
@@ -240,9 +251,10 @@ static int presets(struct bench *b, uint32_t from, uint32_t many)
     for (uint32_t i = 0; text && i < TEXT_SIZE; i++)
         text[i] = (uint8_t)("the quick brown fox jumps "[i % 26] + i % 11 / 10);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        if (!bench_wants(b, names[i])) continue;
+        const struct model_config *preset = config_preset(names[i]);
+        if (preset ? !bench_wants(b, names[i]) : !bench_is_named(b, names[i])) continue;
         for (uint32_t threads = from; !err && threads <= many; threads += many > from ? many - from : 1) {
-            struct stand s = {.config = config_preset(names[i]), .threads = threads, .why = why};
+            struct stand s = {.config = preset ? preset : &large, .threads = threads, .why = why};
             s.data = data_split(text, TEXT_SIZE);
             err = measure(b, &s);
         }

@@ -225,7 +225,7 @@ int bench_tokens(struct bench *b)
     if (!open_inputs(b, &base)) return core_error_exit(CORE_ERR_FAILED);
     const struct hip_options options = {.threads = bench_threads(b) ? bench_threads(b) : 1};
     enum core_err err = hip_device_open_told("cpu", &options, &device, why, sizeof why);
-    if (!err) err = trainer_open(&trainer, device, &base.config, base.weights, 0, why);
+    if (!err) err = trainer_open(&trainer, device, &base.config, base.weights, HIP_PROFILE_REPRO_FP32, 0, why);
     if (!err && base.weights) trainer_set_profile(trainer, HIP_PROFILE_LESSON_Q8);
     for (size_t i = 0; !err && i < sizeof methods / sizeof *methods; i++)
         if (bench_wants(b, methods[i].name))

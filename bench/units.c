@@ -176,7 +176,7 @@ static enum core_err run_part(struct contest *c, struct hip_device *device, bool
 {
     describe(c);
     const struct run_spec *s = &c->spec.training;
-    enum core_err err = trainer_open(&c->trainer, device, spec_model(s), NULL, 0, why);
+    enum core_err err = trainer_open(&c->trainer, device, spec_model(s), NULL, HIP_PROFILE_REPRO_FP32, 0, why);
     bench_say(c->bench, "  %s: %llu parameters, %u rounds of %u steps", c->part->name,
               (unsigned long long)tensors_parameters(spec_model(s)), s->rounds, s->hyper.inner_steps);
     if (!err && !searches) err = search(c, 1);

@@ -13,7 +13,7 @@ const Target = struct {
     /// card that of the newer ones.
     family: ?[]const u8 = null,
 
-    /// Whether it has the kernel tiles_matrix (llm/hip/gpu/kernels/matrix_units.h).
+    /// Whether it has the kernels tiles_matrix and int8_matrix (llm/hip/gpu/kernels/matrix_units.h).
     fn hasMatrixUnits(target: Target) bool {
         return if (target.amd) !std.mem.startsWith(u8, target.name, "gfx10") else std.mem.eql(u8, target.name, "sm_80");
     }
@@ -71,7 +71,7 @@ fn compile(b: *std.Build, kernels: Kernels, target: Target) std.Build.LazyPath {
     const run = compiler(b, if (kernels == .model) "llm/hip/gpu/kernels/kernels.hip" else "hip/gpu/probe.hip", target);
     if (kernels == .model) {
         for (sources.filesIn(b, "llm/hip/gpu/kernels", ".h")) |file| run.addFileInput(b.path(b.fmt("llm/hip/gpu/kernels/{s}", .{file})));
-        for ([_][]const u8{ "llm/hip/gpu/gpu_args.h", "llm/hip/kernels.h", "llm/hip/weight.h", "hip/polynomial.h", "llm/hip/kept.h", "llm/hip/kept_round.h", "llm/hip/grids.h" }) |file| run.addFileInput(b.path(file));
+        for ([_][]const u8{ "llm/hip/gpu/gpu_args.h", "llm/hip/kernels.h", "llm/hip/int8.h", "llm/hip/weight.h", "hip/polynomial.h", "llm/hip/kept.h", "llm/hip/kept_round.h", "llm/hip/grids.h" }) |file| run.addFileInput(b.path(file));
     }
     run.addArg("-o");
     const assembly = run.addOutputFileArg(b.fmt("{s}.s", .{target.name}));
@@ -113,14 +113,14 @@ fn codeObject(b: *std.Build, target: Target) []const u8 {
 }
 
 /// A family's assembly as that of one of its cards: only what names the target differs. NVIDIA's older ones lose the
-/// blocks that share a multiprocessor, for which they have no room (llm/hip/gpu/kernels/target.h), and the kernel for matrix units.
+/// blocks that share a multiprocessor, for which they have no room (llm/hip/gpu/kernels/target.h), and the kernels for matrix units.
 fn renamed(b: *std.Build, assembly: std.Build.LazyPath, family: []const u8, target: Target) std.Build.LazyPath {
     const run = b.addSystemCommand(&.{ "sed", "-e", b.fmt("s/{s}/{s}/g", .{ family, target.name }) });
     if (target.amd)
         run.addArgs(&.{ "-e", b.fmt("s/^\\(\t.amdhsa_code_object_version\\) .*/\\1 {s}/", .{target.code_object}) })
     else
         run.addArgs(&.{ "-e", b.fmt("s/^\\.version .*/.version {s}/", .{target.ptx}), "-e", "/^\\.minnctapersm 2/d" });
-    if (!target.amd and !target.hasMatrixUnits()) run.addArgs(&.{ "-e", "/^\\.visible \\.entry mycel_tiles_matrix(/,/^}/d", "-e", "/mycel_tiles_matrix/d" });
+    if (!target.amd and !target.hasMatrixUnits()) run.addArgs(&.{ "-e", "/^\\.visible \\.entry mycel_\\(tiles\\|int8\\)_matrix(/,/^}/d", "-e", "/mycel_\\(tiles\\|int8\\)_matrix/d" });
     run.addFileArg(assembly);
     return run.captureStdOut(.{ .basename = b.fmt("{s}.s", .{target.name}) });
 }

@@ -133,7 +133,9 @@ double hip_event_seconds(const struct hip_event *from, const struct hip_event *t
 void hip_launch(struct hip_stream *s, enum hip_kernel k, const void *args)
 {
     check((unsigned)k < HIP_KERNEL_COUNT);
-    s->device->ops->launch(s, k, args);
+    const bool is_rounded = s->profile == HIP_PROFILE_REPRO_INT8 && k == HIP_KERNEL_FROZEN &&
+                            ((const struct hip_frozen *)args)->weight.type != HIP_WEIGHT_F32;
+    s->device->ops->launch(s, is_rounded ? HIP_KERNEL_INT8_FROZEN : k, args);
 }
 
 bool hip_experts(struct hip_stream *s, const struct hip_experts *args)
@@ -162,6 +164,9 @@ static const struct {
     [HIP_PROFILE_LESSON_Q8] = {"lesson-q8",
                                "mycel lesson-q8 2: answer-q8 1 by activations of 7 bits; back by 8 and the "
                                "turned matrix of 7 bits in blocks of 32, chunk 512"},
+    [HIP_PROFILE_REPRO_INT8] = {"repro-int8",
+                                "mycel repro-int8 1: repro-fp32 1; all products with matrices by 8 bits in blocks of "
+                                "128, Hadamard 32, pairs of the right operand bounded; fused attention up to 128"},
 };
 
 const char *hip_profile_name(enum hip_profile profile)
@@ -177,7 +182,7 @@ bool hip_profile_trains(enum hip_profile profile)
 
 bool hip_profile_replays(enum hip_profile profile)
 {
-    return profile == HIP_PROFILE_REPRO_FP32 || profile == HIP_PROFILE_LESSON_Q8;
+    return hip_profile_trains(profile) && profile != HIP_PROFILE_FAST_BF16;
 }
 
 bool hip_profile_named(const char *name, enum hip_profile *out)

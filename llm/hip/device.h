@@ -26,6 +26,8 @@ enum hip_profile {
                              // activations, with results that differ between devices; all other kernels are repro-fp32
     HIP_PROFILE_LESSON_Q8,   // for training adapters: such products forward and backward, with the same result on every
                              // device; all other kernels are repro-fp32
+    HIP_PROFILE_REPRO_INT8,  // for training: all products with a model's matrices in 8 bits (llm/hip/int8.h), and fused
+                             // attention, with the same result on every device
     HIP_PROFILE_COUNT,
 };
 
@@ -106,7 +108,7 @@ bool hip_experts(struct hip_stream *s, const struct hip_experts *args);
 // The kernel's name ("gemm"), as in a GPU's code object.
 const char *hip_kernel_name(enum hip_kernel k);
 
-// "repro-fp32", "fast-bf16", "answer-q8", "lesson-q8".
+// "repro-fp32", "fast-bf16", "answer-q8", "lesson-q8", "repro-int8".
 const char *hip_profile_name(enum hip_profile profile);
 // Whether a run can be trained with the profile, and whether its results are bit-identical on every device.
 bool hip_profile_trains(enum hip_profile profile);

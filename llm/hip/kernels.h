@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "llm/hip/int8.h"
 #include "llm/hip/weight.h"
 
 #define HIP_CHUNK        512   // length of a contraction's chunk
@@ -30,10 +31,15 @@
 #define HIP_MAX_CONTEXT  4096
 #define HIP_MAX_HEAD_DIM 512
 
+#define HIP_FUSED_HEAD_DIM 128  // widest head of fused attention
+
 #define HIP_KERNELS(X)                  \
     X(GEMM, gemm)                       \
     X(FROZEN, frozen)                   \
     X(FROZEN_EMBED, frozen_embed)       \
+    X(INT8_ROUND, int8_round)           \
+    X(INT8_GEMM, int8_gemm)             \
+    X(INT8_FROZEN, int8_frozen)         \
     X(BIAS, bias)                       \
     X(HEAD_NORM, head_norm)             \
     X(HEAD_NORM_GRAD, head_norm_grad)   \
@@ -107,6 +113,12 @@ struct hip_frozen {
     bool back;
 };
 
+// The same by struct hip_int8_gemm, whose right operand is the dequantised matrix. In profile repro-int8, it takes the
+// place of struct hip_frozen for every type but F32.
+struct hip_int8_frozen {
+    struct hip_frozen of;
+};
+
 // Embedding lookup in a frozen table: y[i, :] = row tokens[i], dequantised.
 struct hip_frozen_embed {
     const int32_t *tokens;    // [rows]
@@ -167,7 +179,7 @@ struct hip_embed_grad {
 struct hip_norm {
     const float *x;       // [rows, width]
     const float *weight;  // [width]
-    float *y;             // [rows, width]
+    float *y;             // [rows, width], or NULL
     float *rstd;          // [rows], kept for the gradient
     uint32_t rows, width;
     float eps;
@@ -321,6 +333,8 @@ struct hip_delta {
 //   s_ij = scale * contract_d(q_id, k_jd);  e_ij = exp(s_ij - max_j s_ij);
 //   p_ij = e_ij / row-reduce_j(e_ij), +0 where j > i (probs);
 //   y_id = contract_j(p_ij, v_jd).
+// With `lse` it is the fused attention of profile repro-int8, whose sums over j and i have no chunks:
+//   z_i = row-reduce_j(e_ij);  y_id = (contract_j(e_ij, v_jd) + 0) / z_i;  lse_i = max_j s_ij + log(z_i).
 struct hip_attention {
     const float *q;   // [batch * context, heads * head_dim at ldq]
     const float *k;   // [batch * context, kv_heads * head_dim at ldk]
@@ -333,6 +347,7 @@ struct hip_attention {
     float scale;         // 1 / sqrt(head_dim), computed by the host
     const float *sinks;  // [heads], as in struct hip_attend, or NULL
     uint32_t window;     // as in struct hip_attend: probabilities outside are +0
+    float *lse;          // [batch, heads, context], in place of `probs`, up to HIP_FUSED_HEAD_DIM; or NULL
 };
 
 // With p from the forward pass:
@@ -342,6 +357,8 @@ struct hip_attention {
 //   dq_id = contract_{j <= i}(ds_ij, k_jd);  dk_jd = contract_{i >= j}(ds_ij, q_id).
 // Query heads that share a key head are processed in ascending order; each head's dk and dv contraction starts from the
 // sum of the heads before it.
+// With `lse`: p_ij = exp(s_ij - lse_i) and r_i = row-reduce_d(dy_id * y_id by fma). One accumulator sums over j, or
+// over the heads and their i, and gets + 0 at last.
 struct hip_attention_grad {
     const float *dy;         // [batch * context, heads * head_dim]
     const float *q, *k, *v;  // as above
@@ -350,9 +367,10 @@ struct hip_attention_grad {
     size_t ldq, ldk;
     uint32_t batch, context, heads, kv_heads, head_dim;
     float scale;
-    const float *y;  // the forward pass's result; only fast-bf16 reads it, since it stores no probabilities
+    const float *y;  // the forward pass's result; only fused attention reads it
     const float *sinks;
     uint32_t window;
+    const float *lse;
 };
 
 // A row's place in its text. The rows of a text follow one another.

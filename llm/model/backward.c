@@ -4,6 +4,7 @@
 #include "core/check.h"
 #include "llm/model/experts.h"
 #include "llm/model/inputs.h"
+#include "llm/model/int8_linear.h"
 #include "llm/model/shared_kv.h"
 #include "llm/model/linear.h"
 #include "llm/model/matrices.h"
@@ -112,7 +113,7 @@ static void feed_backward(const struct backward *b, uint32_t layer)
                                              .dy = dy,
                                              .lddy = pass->config->width,
                                              .dx = b->dwide});
-    backward_activate(b, l->gate_up, forward_rows(pass), inner);
+    if (!pass->int8) backward_activate(b, l->gate_up, forward_rows(pass), inner);
     linear_backward(b, &(struct linear_grad){.layer = layer,
                                              .from = first,
                                              .end = PROJECTION_UP + 1,
@@ -203,7 +204,8 @@ static void scores_backward(const struct backward *b, uint32_t layer)
                                             .head_dim = head,
                                             .scale = forward_attention_scale(c),
                                             .sinks = pass->weights->layers[layer].sinks.data,
-                                            .window = form.window};
+                                            .window = form.window,
+                                            .lse = forward_lse(pass, layer)};
     if (pass->tree)
         row_tree_attend_back(pass->tree, pass->stream, &args);
     else
@@ -229,7 +231,7 @@ static void attention_backward(const struct backward *b, uint32_t layer, float *
     shared_kv_backward(b, layer, b->dwide);
     turn_back(b, layer, b->dwide);
     bias_grad(b, layer, b->dwide);
-    if (b->keeps != KEEPS_ALL) forward_attention_in(pass, layer);
+    if (b->keeps != KEEPS_ALL && !pass->int8) forward_attention_in(pass, layer);
     linear_backward(b, &(struct linear_grad){.layer = layer,
                                              .from = PROJECTION_Q,
                                              .end = matrices_end(pass->config, layer),
@@ -247,10 +249,14 @@ void backward_head(const struct backward *back, const struct head_activations *h
 {
     const struct forward *pass = back->pass;
     const struct hip_weight *w = &pass->weights->head;
-    if (back->params)
-        linear_weight_grad(pass->stream, rows, head->logits, w->rows, w->rows, head->normed, w->columns,
-                           backward_grad(back, w), accumulate);
-    linear_product_back(pass->stream, w, rows, head->logits, w->rows, NULL, back->dnarrow);
+    if (pass->int8) {
+        int8_head_backward(back, head, rows, accumulate);
+    } else {
+        if (back->params)
+            linear_weight_grad(pass->stream, rows, head->logits, w->rows, w->rows, head->normed, w->columns,
+                               backward_grad(back, w), accumulate);
+        linear_product_back(pass->stream, w, rows, head->logits, w->rows, NULL, back->dnarrow);
+    }
     norm_grad(back, head->x, &pass->weights->final_norm, head->rstd, rows, NULL, dx, accumulate);
 }
 
@@ -268,7 +274,7 @@ enum core_err backward_layers(const struct backward *back, float *dembedding)
                       &(struct hip_scale){back->dx, (size_t)forward_rows(pass) * pass->config->width, scale});
         if (pass->config->form.inputs) inputs_backward(back, layer);
         if (back->keeps == KEEPS_INPUT) forward_layer_again(pass, layer);
-        if (back->keeps != KEEPS_ALL) forward_feed_in(pass, layer);
+        if (back->keeps != KEEPS_ALL && !pass->int8) forward_feed_in(pass, layer);
         if (pass->config->form.normed_apart) {
             err = experts_backward_apart(back, layer);
         } else {

@@ -5,6 +5,7 @@
 #include "core/check.h"
 #include "llm/model/experts.h"
 #include "llm/model/inputs.h"
+#include "llm/model/int8_linear.h"
 #include "llm/model/hyper_connections.h"
 #include "llm/model/shared_kv.h"
 #include "llm/model/linear.h"
@@ -50,6 +51,12 @@ float forward_attention_scale(const struct model_config *config)
            sqrtf((float)(config->form.attention_width ? config->form.attention_width : config_head_width(config)));
 }
 
+float *forward_lse(const struct forward *pass, uint32_t layer)
+{
+    const bool fits = !pass->tree && config_layer(pass->config, layer).head_width <= HIP_FUSED_HEAD_DIM;
+    return fits ? pass->layers[layer].lse : NULL;
+}
+
 // For `sequences` of `rows` rows each, from row `row` of the pass on.
 static struct hip_attention attention_of(const struct forward *pass, uint32_t layer, size_t row, uint32_t sequences,
                                          uint32_t rows)
@@ -73,7 +80,8 @@ static struct hip_attention attention_of(const struct forward *pass, uint32_t la
                                   .head_dim = form.head_width,
                                   .scale = forward_attention_scale(c),
                                   .sinks = c->form.reads ? NULL : pass->weights->layers[layer].sinks.data,
-                                  .window = c->form.reads ? 0 : form.window};
+                                  .window = c->form.reads ? 0 : form.window,
+                                  .lse = forward_lse(pass, layer)};
 }
 
 static enum core_err attend_spans(const struct forward *pass, uint32_t layer)
@@ -162,7 +170,7 @@ void forward_feed_in(const struct forward *pass, uint32_t layer)
 
 void forward_gated(const struct forward *pass, uint32_t layer)
 {
-    forward_activate(pass, layer, forward_rows(pass), config_layer(pass->config, layer).inner);
+    if (!pass->int8) forward_activate(pass, layer, forward_rows(pass), config_layer(pass->config, layer).inner);
 }
 
 void forward_activate(const struct forward *pass, uint32_t layer, uint32_t rows, uint32_t inner)
@@ -488,7 +496,10 @@ void forward_head(const struct forward *pass, const struct head_activations *hea
         norm(pass, head->x, &pass->weights->final_norm, &pass->weights->final_norm_bias, rows, head->normed,
              head->rstd);
     if (!head->logits) return;
-    linear_product(pass->stream, w, rows, head->normed, NULL, head->logits, w->rows);
+    if (pass->int8)
+        int8_head_forward(pass, head, rows);
+    else
+        linear_product(pass->stream, w, rows, head->normed, NULL, head->logits, w->rows);
     if (head->uncapped)
         hip_copy(pass->stream, head->uncapped, head->logits, (size_t)rows * w->rows * sizeof *head->logits);
     if (pass->config->form.cap > 0)

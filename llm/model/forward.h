@@ -26,6 +26,7 @@ struct forward_span {
 // those that read it. The input is valid for what is queued on the stream during the call.
 typedef void forward_observer(void *context, uint32_t layer, enum projection which, const float *x, uint32_t rows);
 
+struct int8_operands;
 struct row_tree;
 
 // Inputs and outputs of a pass; the caller owns all of them. Activations and tables are device addresses.
@@ -43,6 +44,7 @@ struct forward {
     forward_observer *observe;  // or NULL
     void *observe_context;
     const struct row_tree *tree;  // the rows of the only span are its nodes; NULL: spans have texts
+    const struct int8_operands *int8;  // for trained matrices in repro-int8 (llm/model/int8_linear.h); else NULL
 };
 
 // Rows of all spans.
@@ -96,6 +98,9 @@ void forward_turned(const struct forward *pass, uint32_t layer);
 
 // Applies rotary positions to queries and keys, which are side by side in each row of `qkv`; `inverse` for a gradient.
 void forward_rotate(const struct forward *pass, uint32_t layer, float *qkv, bool inverse);
+
+// The layer's `lse` if its attention is fused, else NULL.
+float *forward_lse(const struct forward *pass, uint32_t layer);
 
 // Factor for attention scores.
 float forward_attention_scale(const struct model_config *config);

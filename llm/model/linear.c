@@ -1,6 +1,7 @@
 #include "llm/model/linear.h"
 
 #include "core/check.h"
+#include "llm/model/int8_linear.h"
 #include "llm/model/matrices.h"
 #include "llm/model/tensors.h"
 #include "llm/model/views.h"
@@ -150,6 +151,10 @@ void linear_forward(const struct forward *pass, const struct linear *l)
     const uint32_t rows = forward_rows(pass), targets = pass->config->adapter.targets;
     size_t at = 0;
     struct hip_weight w;
+    if (pass->int8) {
+        int8_linear_forward(pass, l);
+        return;
+    }
     if (pass->observe) pass->observe(pass->observe_context, l->layer, l->from, l->x, rows);
     for (enum projection p = l->from; p < l->end; at += w.rows) {
         p = joined(layer, p, l->end, false, &w);
@@ -194,6 +199,10 @@ void linear_backward(const struct backward *back, const struct linear_grad *l)
     const uint32_t rows = forward_rows(pass), targets = pass->config->adapter.targets;
     size_t at = 0;
     struct hip_weight w;
+    if (pass->int8) {
+        int8_linear_backward(back, l);
+        return;
+    }
     for (enum projection p = l->from; p < l->end; at += w.rows) {
         const float *add = p > l->from ? l->dx : NULL;
         p = joined(layer, p, l->end, true, &w);

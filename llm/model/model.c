@@ -35,6 +35,7 @@ static void take_shared(struct workspace *w, struct model *m)
     m->tokens = workspace_take(w, all);
     m->targets = workspace_take(w, all);
     m->losses = workspace_take(w, all);
+    m->squares = workspace_take(w, 1);
     if (c->family != FAMILY_BYTES) m->target_rows = workspace_take(w, rows);
     if (c->family != FAMILY_BYTES) row_tree_take(&m->tree, w, c);
     if (!adapter) m->embedding_grad = workspace_take(w, all * c->width);
@@ -43,7 +44,10 @@ static void take_shared(struct workspace *w, struct model *m)
     if (!adapter && c->biases) m->ones = workspace_take(w, rows);
     m->head.x = workspace_take(w, rows * c->width);
     m->head.rstd = workspace_take(w, rows);
-    m->head.normed = workspace_take(w, (uint64_t)m->head_rows * c->width);
+    if (m->int8 && !adapter)
+        m->operands = int8_operands_take(w, c, (uint32_t)rows, m->head_rows);
+    else
+        m->head.normed = workspace_take(w, (uint64_t)m->head_rows * c->width);
     m->head.logits = workspace_take(w, (uint64_t)m->head_rows * c->vocab);
     m->dx = workspace_take(w, rows * c->width);
     if (c->form.cap > 0) m->head.uncapped = workspace_take(w, (uint64_t)m->head_rows * c->vocab);
@@ -58,12 +62,13 @@ static struct model planned(const struct model_config *config, struct model_plan
     return (struct model){.config = *config,
                           .sequences = sequences_of_pass(config, plan.pass_rows),
                           .keeps = plan.keeps,
+                          .int8 = plan.int8,
                           .head_rows = (uint32_t)larger(plan.pass_rows / 8, MODEL_HEAD_ROWS)};
 }
 
 static uint64_t device_memory(struct model m)
 {
-    struct workspace shared = {NULL, 0}, layer = {NULL, 0};
+    struct workspace shared = {.int8 = m.int8}, layer = shared;
     take_shared(&shared, &m);
     (void)workspace_take_layer(&layer, &m.config, m.sequences, m.keeps, &m.common);
     return shared.used + layer.used * m.config.layers;
@@ -97,7 +102,7 @@ static enum core_err take_memory(struct model *m)
     enum core_err err = c->family == FAMILY_BYTES ? CORE_ERR_OK : row_tree_open(&m->tree, c);
     if (!err) err = hip_alloc(m->device, size, &m->memory);
     if (err) return err;
-    struct workspace w = {m->memory, 0};
+    struct workspace w = {m->memory, 0, m->int8};
     take_shared(&w, m);
     for (uint32_t i = 0; i < c->layers; i++)
         m->layers[i] = workspace_take_layer(&w, c, m->sequences, m->keeps, &m->common);
@@ -174,7 +179,7 @@ static void pass_head_back(const struct model *m, const struct backward *back, s
         backward_head(back, &head, rows, back->accumulate || first > 0, back->dx + (size_t)first * c->width);
         head.x += (size_t)rows * c->width;
         head.rstd += rows;
-        head.normed += (size_t)rows * c->width;
+        if (head.normed) head.normed += (size_t)rows * c->width;
         head.logits += (size_t)rows * c->vocab;
     }
 }
@@ -325,7 +330,8 @@ static struct forward pass_over(const struct model *m, const struct forward_span
                             .sines = m->sines,
                             .layers = m->layers,
                             .spans = span,
-                            .span_count = 1};
+                            .span_count = 1,
+                            .int8 = m->operands.matrices ? &m->operands : NULL};
 }
 
 // Rows of a window up to the last one with a target, at least 1. Later rows add only zeros to any gradient.
@@ -393,6 +399,7 @@ static enum core_err run_packed(struct model *m, struct step step, const uint8_t
     struct forward_span span = {.sequences = 1, .adapter = c->adapter.rank ? step.params : NULL};
     struct forward pass = pass_over(m, &span);
     pass.tree = &m->tree;
+    if (pass.int8) int8_round_matrices(&pass, step.grads);
     m->learned = 0;
     for (uint32_t i = 0; i < sequences; i++) m->learned += count_packed_targets(c, tokens + i * window);
     for (uint32_t first = 0, count; first < sequences; first += count) {
@@ -448,11 +455,14 @@ static enum core_err run(struct model *m, struct step step, const uint8_t *token
     const struct forward pass = pass_over(m, &span);
     check(sequences <= c->batch);
     m->learned = 0;
+    m->has_squares = false;
     if (!sequences) return zero_gradient(m, &step);
     if (!c->adapter.rank) model_views_point(&m->views, c, step.params);
     if (data_token(c, tokens, 0) & DATA_WINDOW) return run_packed(m, step, tokens, sequences, losses);
     upload_tokens(m, tokens, sequences);
     if (c->adapter.rank && m->learned > 0 && m->learned < rows) return run_sparse(m, step, tokens, sequences, losses);
+    hip_stream_record(m->stream);
+    if (pass.int8) int8_round_matrices(&pass, step.grads);
     for (uint32_t first = 0; first < sequences; first += m->sequences) {
         const uint32_t left = sequences - first;
         span.sequences = left < m->sequences ? left : m->sequences;
@@ -462,6 +472,11 @@ static enum core_err run(struct model *m, struct step step, const uint8_t *token
     }
     step.accumulate = false;
     if (step.grads && m->embedding_grad) embedding_backward(m, rows, &step);
+    if (step.grads) {
+        hip_sum_squares(m->stream, &(struct hip_sum_squares){step.grads, m->squares, tensors_elements(c)});
+        hip_download(m->stream, &m->host_squares, m->squares, sizeof m->host_squares);
+        m->has_squares = true;
+    }
     hip_download(m->stream, losses, m->losses, rows * sizeof *losses);
     return hip_stream_wait(m->stream);
 }

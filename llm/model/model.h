@@ -18,6 +18,7 @@
 
 #include "llm/hip/device.h"
 #include "llm/model/forward.h"
+#include "llm/model/int8_linear.h"
 #include "llm/model/row_tree.h"
 #include "llm/model/tensors.h"
 #include "llm/model/views.h"
@@ -36,6 +37,7 @@ enum {
 struct model_plan {
     uint32_t pass_rows;
     enum workspace_keeps keeps;
+    bool int8;  // for a stream in profile repro-int8; this field does change results
 };
 
 struct model {
@@ -44,6 +46,8 @@ struct model {
     struct hip_stream *stream;
     struct model_views views;
     enum workspace_keeps keeps;
+    bool int8;
+    struct int8_operands operands;  // if that, and unless there is an adapter
     uint32_t sequences;  // sequences of one pass
     uint32_t head_rows;  // rows of logits computed at once
     void *memory;        // the device allocation that contains all buffers below
@@ -52,6 +56,7 @@ struct model {
     int32_t *tokens, *targets;           // [batch * context]
     int32_t *target_rows;                // [rows of a pass]; NULL for byte-level models
     float *losses;                       // [batch * context]
+    float *squares;                      // the gradient's sum of squares
     float *embedding_grad;               // [batch * context, width]; NULL where it is frozen
     float *cosines, *sines;              // forward_tables
     float *ones;                         // for struct backward; NULL if no biases are trained
@@ -59,6 +64,9 @@ struct model {
     int32_t *host_tokens;                // 2 * [batch * context], then 2 * [rows of a pass]
     struct row_tree tree;                // not for byte-level models
     uint32_t learned;                    // tokens of the last step that count for the loss
+    // The last gradient's sum of squares, if it has come with the losses: that saves its reader a wait.
+    bool has_squares;
+    float host_squares;
 };
 
 // Bytes that model_open allocates, without a device's copy of a frozen model (model_views_copy_size).

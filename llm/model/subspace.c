@@ -116,7 +116,7 @@ static enum core_err open_subspace(struct subspace **out, struct hip_device *dev
     enum core_err err = hip_alloc(device, kept.used, &s->memory);
     if (!err) err = hip_alloc(device, finding.used, &s->finding);
     if (!err) {
-        lay_out(s, config, directions, &(struct workspace){s->memory, 0}, &(struct workspace){s->finding, 0});
+        lay_out(s, config, directions, &(struct workspace){.base = s->memory}, &(struct workspace){.base = s->finding});
         err = fill_first(s, directions);
     }
     if (err)

@@ -78,3 +78,18 @@ void synthetic_close(struct synthetic_model *m)
     free(m->ones);
     *m = (struct synthetic_model){0};
 }
+
+struct model_config synthetic_100m(void)
+{
+    return (struct model_config){.name = "100m",
+                                 .layers = 12,
+                                 .width = 768,
+                                 .heads = 12,
+                                 .inner = 2560,
+                                 .vocab = CONFIG_VOCAB,
+                                 .context = 1024,
+                                 .batch = 16,
+                                 .tied = true,
+                                 .rope_base = 10000,
+                                 .norm_epsilon = 1e-5f};
+}

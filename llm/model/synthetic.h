@@ -21,4 +21,7 @@ CORE_MUST_USE enum core_err synthetic_open(struct synthetic_model *m, const stru
                                            enum hip_weight_type type);
 void synthetic_close(struct synthetic_model *m);
 
+// The model of bytes whose training steps are measured: 12 layers of 768, and 16 windows of 1,024.
+struct model_config synthetic_100m(void);
+
 #endif

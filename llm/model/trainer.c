@@ -43,15 +43,16 @@ static uint64_t memory_with(const struct model_config *config, struct model_plan
            3 * loss_bytes(config);
 }
 
-static struct model_plan usual_plan(const struct model_config *config)
+static struct model_plan usual_plan(const struct model_config *config, enum hip_profile profile)
 {
-    return config->family != FAMILY_BYTES ? (struct model_plan){MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}
-                                          : (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL};
+    const bool int8 = profile == HIP_PROFILE_REPRO_INT8;
+    return config->family != FAMILY_BYTES ? (struct model_plan){MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS, int8}
+                                          : (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL, int8};
 }
 
-uint64_t trainer_memory(const struct model_config *config)
+uint64_t trainer_memory(const struct model_config *config, enum hip_profile profile)
 {
-    return memory_with(config, usual_plan(config));
+    return memory_with(config, usual_plan(config, profile));
 }
 
 // `limit`, no more than a GPU has; 0: all that the machine has.
@@ -74,13 +75,14 @@ static bool room_for(const struct trainer_memory *r, const struct model_config *
 
 // A GPU gets as many rows at once as half of that has room for, and keeps as much of each layer; layers of models that
 // exist are computed again where what they made has none. The bits are the same.
-static struct model_plan plan_for(const struct model_config *config, const struct trainer_memory *r)
+static struct model_plan plan_for(const struct model_config *config, enum hip_profile profile,
+                                  const struct trainer_memory *r)
 {
     const bool exists = config->family != FAMILY_BYTES;
-    struct model_plan plan = usual_plan(config);
+    struct model_plan plan = usual_plan(config, profile);
     for (uint32_t rows = MODEL_PASS_ROWS_GPU; r->gpu && rows > plan.pass_rows; rows /= 2) {
         for (enum workspace_keeps keeps = KEEPS_ALL; keeps <= (exists ? KEEPS_PRODUCTS : KEEPS_ALL); keeps++) {
-            const struct model_plan larger = {rows, keeps};
+            const struct model_plan larger = {rows, keeps, plan.int8};
             if (room_for(r, config, larger, r->all / 2)) return larger;
         }
     }
@@ -144,7 +146,7 @@ enum core_err trainer_make_room(struct trainer *t, uint32_t windows)
     struct model_config c = t->config;
     if (windows <= t->room) return CORE_ERR_OK;
     if (windows > c.batch) c.batch = windows;
-    const struct model_plan plan = plan_for(&c, &t->budget);
+    const struct model_plan plan = plan_for(&c, t->profile, &t->budget);
     enum core_err err = check_memory(&c, plan, &t->budget, why);
     if (err) return err;
     close_model(t);
@@ -177,11 +179,14 @@ static enum core_err open_buffers(struct trainer *t, struct model_plan plan)
     for (size_t i = 0; i < sizeof vectors / sizeof vectors[0]; i++, at += t->elements) *vectors[i] = at;
     t->scalar = at;
     err = hip_stream_open(t->device, &t->stream);
-    return err ? err : open_model(t, c, plan);
+    if (err) return err;
+    hip_stream_profile(t->stream, t->profile);
+    return open_model(t, c, plan);
 }
 
 enum core_err trainer_open(struct trainer **out, struct hip_device *device, const struct model_config *config,
-                           const struct model_weights *frozen, uint64_t memory_limit, char *why)
+                           const struct model_weights *frozen, enum hip_profile profile, uint64_t memory_limit,
+                           char *why)
 {
     struct hip_facts facts;
     hip_device_facts(device, &facts);
@@ -189,7 +194,7 @@ enum core_err trainer_open(struct trainer **out, struct hip_device *device, cons
     if (!err) err = check_kind(config, frozen, why);
     if (err) return err;
     const struct trainer_memory budget = room_of(&facts, config, frozen, memory_limit);
-    const struct model_plan plan = plan_for(config, &budget);
+    const struct model_plan plan = plan_for(config, profile, &budget);
     err = check_memory(config, plan, &budget, why);
     if (err) return err;
     struct trainer *t = calloc(1, sizeof *t);
@@ -200,6 +205,7 @@ enum core_err trainer_open(struct trainer **out, struct hip_device *device, cons
         t->may_fail = facts.memory_bytes > 0;
         t->frozen = frozen;
         t->budget = budget;
+        t->profile = profile;
         err = open_buffers(t, plan);
     } else {
         err = CORE_ERR_NO_MEMORY;
@@ -209,7 +215,7 @@ enum core_err trainer_open(struct trainer **out, struct hip_device *device, cons
         hip_device_why(device, said, sizeof said);
         snprintf(why, CONFIG_WHY_SIZE,
                  "out of memory: cannot allocate the %llu MiB that model %s needs to train%s%.120s",
-                 (unsigned long long)(trainer_memory(config) >> 20) + 1, config->name, said[0] ? ": " : "", said);
+                 (unsigned long long)(trainer_memory(config, profile) >> 20) + 1, config->name, said[0] ? ": " : "", said);
         trainer_close(t);
         return err;
     }
@@ -233,6 +239,7 @@ void trainer_set_profile(struct trainer *trainer, enum hip_profile profile)
 {
     hip_stream_profile(trainer->stream, profile);
     trainer->profile = profile;
+    if (trainer->model.int8 != usual_plan(&trainer->config, profile).int8) close_model(trainer);
 }
 
 double trainer_sum_losses(const float *losses, uint64_t count)
@@ -242,12 +249,15 @@ double trainer_sum_losses(const float *losses, uint64_t count)
     return sum;
 }
 
-static enum core_err gradient_norm(struct trainer *t, float *norm)
+static enum core_err gradient_norm(struct trainer *t, bool is_projected, float *norm)
 {
-    float squares = 0;
-    hip_sum_squares(t->stream, &(struct hip_sum_squares){.x = t->grads, .out = t->scalar, .count = t->elements});
-    hip_download(t->stream, &squares, t->scalar, sizeof squares);
-    enum core_err err = hip_stream_wait(t->stream);
+    float squares = t->model.host_squares;
+    enum core_err err = CORE_ERR_OK;
+    if (is_projected || !t->model.has_squares) {
+        hip_sum_squares(t->stream, &(struct hip_sum_squares){.x = t->grads, .out = t->scalar, .count = t->elements});
+        hip_download(t->stream, &squares, t->scalar, sizeof squares);
+        err = hip_stream_wait(t->stream);
+    }
     *norm = sqrtf(squares);
     return err ? err : isfinite(*norm) ? CORE_ERR_OK : CORE_ERR_NON_FINITE;
 }
@@ -318,7 +328,7 @@ static enum core_err take_step(struct trainer *t, const struct train_task *task,
     if (t->model.learned) *loss /= t->model.learned;  // else there was nothing to learn, and it is 0
     if (!isfinite(*loss)) return CORE_ERR_NON_FINITE;
     project(t, task, t->grads);
-    err = gradient_norm(t, norm);
+    err = gradient_norm(t, task->retention.directions > 0, norm);
     if (err) return err;
     const float scheduled = schedule_rate(task->hyper, task->first_step + step, task->total_steps);
     const float rate = schedule_ramp(scheduled, step, task->steps, task->ramp);
@@ -346,7 +356,7 @@ static enum core_err find_subspace(struct trainer *t, const struct train_task *t
 {
     const uint32_t directions = task->retention.directions;
     if (!directions) return CORE_ERR_OK;
-    const struct model_plan plan = plan_for(&t->model.config, &t->budget);
+    const struct model_plan plan = plan_for(&t->model.config, t->profile, &t->budget);
     const uint64_t size = subspace_memory(&t->config, directions);
     if (size > t->budget.all || !room_for(&t->budget, &t->model.config, plan, t->budget.all - size))
         return CORE_ERR_NO_MEMORY;

@@ -19,7 +19,7 @@ struct model_weights;  // llm/model/weights.h
 typedef bool trainer_hook(void *context, uint32_t step, uint32_t steps, double loss);
 
 // Bytes that trainer_open allocates, including buffers on the device; a GPU also needs memory for the frozen model.
-uint64_t trainer_memory(const struct model_config *config);
+uint64_t trainer_memory(const struct model_config *config, enum hip_profile profile);
 
 // NO_MEMORY, with the needed and the available bytes in `why` (CONFIG_WHY_SIZE bytes), if the model doesn't fit
 // (`memory_limit` bytes; 0: the machine's memory). `device` outlives the trainer; `config` is copied. `frozen`: the
@@ -27,9 +27,9 @@ uint64_t trainer_memory(const struct model_config *config);
 // with the reason, for sequences that are too long.
 CORE_MUST_USE enum core_err trainer_open(struct trainer **out, struct hip_device *device,
                                          const struct model_config *config, const struct model_weights *frozen,
-                                         uint64_t memory_limit, char *why);
+                                         enum hip_profile profile, uint64_t memory_limit, char *why);
 void trainer_close(struct trainer *trainer);
-// Sets the numeric profile of the next tasks: a run's (hip_profile_of its kernel_spec). Default: repro-fp32.
+// Changes the numeric profile for the next tasks, which may allocate the step's buffers again.
 void trainer_set_profile(struct trainer *trainer, enum hip_profile profile);
 
 struct train_task {

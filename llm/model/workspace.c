@@ -54,9 +54,11 @@ static void take_experts(struct workspace *w, const struct model_config *c, uint
 // Buffers that are cheap to recompute.
 static void take_cheap(struct workspace *w, const struct model_config *c, uint64_t rows, struct layer_activations *l)
 {
-    l->attention_in = workspace_take(w, rows * c->width);
-    l->feed_in = workspace_take(w, rows * c->width);
-    l->gated = workspace_take(w, rows * model_widest(c));
+    if (!w->int8 || c->adapter.rank) {
+        l->attention_in = workspace_take(w, rows * c->width);
+        l->feed_in = workspace_take(w, rows * c->width);
+        l->gated = workspace_take(w, rows * model_widest(c));
+    }
     if (turns_apart(c)) l->turned = workspace_take(w, rows * config_qkv_width(c));
 }
 
@@ -67,6 +69,7 @@ static void take_products(struct workspace *w, const struct model_config *c, uin
     l->qkv = workspace_take(w, rows * config_qkv_width(c));
     l->attended = workspace_take(w, rows * config_queries(c));
     l->middle = workspace_take(w, rows * c->width);
+    if (w->int8) l->lse = workspace_take(w, rows * c->heads);
     if (!c->form.experts) l->gate_up = workspace_take(w, rows * model_gate_up_ld(c));
 }
 
@@ -134,7 +137,7 @@ struct layer_activations workspace_take_layer(struct workspace *workspace, const
     if (config->form.inputs) l.fed = workspace_take(workspace, rows * config->width);
     if (keeps == KEEPS_ALL) {
         take_cheap(workspace, config, rows, &l);
-        l.probs = workspace_take(workspace, rows * config->heads * config->context);
+        if (!workspace->int8) l.probs = workspace_take(workspace, rows * config->heads * config->context);
     }
     if (keeps != KEEPS_INPUT) take_products(workspace, config, rows, &l);
     if (!turns_apart(config)) l.turned = l.qkv;

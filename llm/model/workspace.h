@@ -13,6 +13,7 @@ struct layer_activations {
     float *qkv;         // [rows, config_qkv_width], with q and k rotated; unchanged if the model has head norms
     float *turned;      // the same, normed and rotated; `qkv` without head norms
     float *probs;       // [sequences, heads, context, context]; NULL with a cache, or if they are recomputed
+    float *lse;         // [sequences, heads, context], in their place for fused attention; else NULL
     float *attended;    // [rows, heads * head width]
     float *middle;      // [rows, width], the residual stream between attention and feed-forward block
     float *gate_up;     // [rows, 2 inner at model_gate_up_ld]; shared by the layers if some have experts
@@ -65,6 +66,8 @@ enum workspace_keeps {
 struct workspace {
     char *base;     // aligned to 64
     uint64_t used;  // bytes
+    // The layout is for profile repro-int8. With trained matrices, it has no attention_in, feed_in and gated.
+    bool int8;
 };
 
 // Takes memory for `count` elements of 4 bytes, aligned to 64 bytes.

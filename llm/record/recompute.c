@@ -78,12 +78,11 @@ static enum core_err open_trainer(struct record_bench *b, const struct run_spec 
     if (sched_getaffinity(0, sizeof cpus, &cpus) == 0) options.threads = (uint32_t)CPU_COUNT(&cpus);
     if (options.threads > HIP_MAX_THREADS) options.threads = HIP_MAX_THREADS;
     enum core_err err = hip_device_open_told("cpu", &options, &b->device, why, CONFIG_WHY_SIZE);
-    if (!err)
-        err = trainer_open(&b->trainer, b->device, spec_model(spec), b->base ? model_base_weights(b->base) : NULL, 0,
-                           why);
     enum hip_profile profile;
     if (!err && !hip_profile_of(&spec->kernel_spec, &profile)) err = CORE_ERR_UNSUPPORTED;
-    if (!err) trainer_set_profile(b->trainer, profile);
+    if (!err)
+        err = trainer_open(&b->trainer, b->device, spec_model(spec), b->base ? model_base_weights(b->base) : NULL,
+                           profile, 0, why);
     return err;
 }
 

@@ -15,6 +15,7 @@
 
 #include "device/parts.h"
 #include "llm/hip/gpu/gpu.h"
+#include "llm/model/synthetic.h"
 #include "llm/model/trainer.h"
 
 enum { ROUNDS = 7, ROUND_MS = 10, STEPS = 12, BLAS_TRANSPOSE = 1 };
@@ -259,8 +260,9 @@ static void steps_of(struct place *p, const struct model_config *config, const s
     assert_non_null(params);
     struct dataset data = data_split(text, size);
     assert_int_equal(inner_state_open(&state, config), CORE_ERR_OK);
-    if (trainer_open(&trainer, p->device, config, NULL, UINT64_MAX, why)) fail_msg("%s", why);
-    for (enum hip_profile profile = 0; hip_profile_trains(profile); profile++) {
+    if (trainer_open(&trainer, p->device, config, NULL, HIP_PROFILE_REPRO_FP32, UINT64_MAX, why)) fail_msg("%s", why);
+    for (enum hip_profile profile = 0; profile < HIP_PROFILE_COUNT; profile++) {
+        if (!hip_profile_trains(profile) || profile == HIP_PROFILE_LESSON_Q8) continue;
         struct step_clock clock;
         struct train_result result;
         struct train_task task = {.data = &data, .seed = 1, .round = 1, .steps = STEPS, .total_steps = 1000};
@@ -284,18 +286,7 @@ static void steps_of(struct place *p, const struct model_config *config, const s
 
 static void step(struct place *p)
 {
-    // 12 layers of 768: the peer's script has the same (bench/rivals).
-    static const struct model_config large = {.name = "100m",
-                                              .layers = 12,
-                                              .width = 768,
-                                              .heads = 12,
-                                              .inner = 2560,
-                                              .vocab = CONFIG_VOCAB,
-                                              .context = 1024,
-                                              .batch = 16,
-                                              .tied = true,
-                                              .rope_base = 10000,
-                                              .norm_epsilon = 1e-5f};
+    const struct model_config large = synthetic_100m();
     static const struct model_config tiny = {.name = "tiny",
                                              .layers = 1,
                                              .width = 16,

@@ -357,7 +357,10 @@ static int fake_function_attribute(int *value, int attribute, void *function)
 static int fake_function_set(void *function, int attribute, int value)
 {
     CALL_ON("function_set", current.device);
-    return attribute == DRIVER_DYNAMIC_MOST && user_kernel_allow_dynamic(function, value) ? 0 : INVALID;
+    if (attribute != DRIVER_DYNAMIC_MOST || !function) return INVALID;
+    if (user_kernel_is(function)) return user_kernel_allow_dynamic(function, value) ? 0 : INVALID;
+    ((struct own_kernel *)function)->dynamic_most = (uint32_t)value;
+    return 0;
 }
 
 static int fake_occupancy(int *blocks, void *function, int threads, size_t shared)
@@ -376,8 +379,8 @@ static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
     if (!function || !gx || !gy || !gz) return INVALID;
     if (gy > 65535 || gz > 65535 || extra) return INVALID;
     if (bx * by > 1024 || bz != 1) return INVALID;
-    if (shared > (user_kernel_is(function) ? user_kernel_dynamic_limit(function) : 0)) return INVALID;
     if (user_kernel_is(function)) {
+        if (shared > user_kernel_dynamic_limit(function)) return INVALID;
         const struct kernel_call *given = args[0];
         if (user_kernel_helper_size(function)) return launch_helper(function, gx, bx, stream, given);
         if (call("user_launch")) return BROKEN;
@@ -393,6 +396,8 @@ static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, un
     }
     struct job j = {.kind = JOB_LAUNCH, .kernel = function, .grid = {gx, gy, gz}};
     if (bx != GPU_BLOCK || by != 1 || j.kernel->entry.size > sizeof j.args) return INVALID;
+    const bool is_dynamic = j.kernel->number == GPU_int8_matrix && !j.kernel->amd;
+    if (shared > j.kernel->dynamic_most || shared != (is_dynamic ? GPU_INT8_DYNAMIC : 0)) return INVALID;
     memcpy(j.args, args[0], j.kernel->entry.size);
     fake_control.launches++;
     job_add(&j);

@@ -25,6 +25,7 @@ extern const uint32_t emulated_args_size[];
 }
 
 #define GPU_DEVICE        static inline __attribute__((unused))
+#define GPU_MEMBER        inline
 #define GPU_SHARED        static __attribute__((aligned(16)))
 #define GPU_TABLE         static const
 #define GPU_KERNEL        static inline

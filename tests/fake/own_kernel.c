@@ -46,8 +46,9 @@ struct own_kernel *own_kernel_find(const void *image, const char *name, bool amd
     while (ptx->name && strcmp(ptx->name, name)) ptx++;
     if (!amd && (!ptx->name || ptx->size != source.size)) return NULL;
     const void *code_object = amd && gfx942_is_used() ? image : NULL;
-    all[amd][i] = (struct own_kernel){amd ? source : *ptx, i, amd, EMULATED_NO_MATRIX_UNITS, code_object};
-    if (amd && i == GPU_tiles_matrix) all[amd][i].family = emulated_family_of(target_of(image, amd));
+    all[amd][i] = (struct own_kernel){amd ? source : *ptx, i, amd, EMULATED_NO_MATRIX_UNITS, code_object, 0};
+    if (amd && (i == GPU_tiles_matrix || i == GPU_int8_matrix))
+        all[amd][i].family = emulated_family_of(target_of(image, amd));
     return &all[amd][i];
 }
 

@@ -13,6 +13,7 @@ struct own_kernel {
     bool amd;
     enum emulated_family family;  // of the matrix units that it uses
     const void *code_object;      // NULL unless that is executed
+    uint32_t dynamic_most;        // bytes of dynamic shared memory that its launches may ask for
 };
 
 extern struct fake_control fake_control;

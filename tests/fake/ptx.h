@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 enum { PTX_WARP = 32, PTX_WORDS = 8 };
 
@@ -167,6 +168,45 @@ PTX_OPERATION void ptx_mma(const struct ptx_words *own, unsigned halves, bool a_
         for (unsigned k = 0; k < 4 * halves; k++)
             d[i] = ptx_dp4a(a[k % 4].w[k / 4 * 2 + i / 2], a_signed, b[k % 4].w[2 * halves + k / 4], b_signed, d[i]);
     }
+}
+
+// ldmatrix.m8n8.x4: lanes 8 i to 8 i + 7 name the rows of matrix i, and a lane gets one word of each matrix.
+PTX_OPERATION void ptx_ldmatrix(uint64_t row, uint32_t d[4])
+{
+    struct ptx_words own = {{0}};
+    memcpy(own.w, ptx_at(row, 16), 16);
+    const struct ptx_words *all = ptx_host.exchange(&own);
+    for (unsigned i = 0; i < 4; i++) d[i] = all[8 * i + ptx_host.now->laneid / 4].w[ptx_host.now->laneid % 4];
+}
+
+// cp.async of 16 bytes. The destination is spoilt at once, and gets its bytes only when the thread waits. So a missing
+// wait shows, and so does a copy into memory that others still read.
+enum { PTX_COPYING_THREADS = 256, PTX_COPIES = 16 };
+struct ptx_copies {
+    unsigned count;
+    void *to[PTX_COPIES];
+    const void *from[PTX_COPIES];
+};
+
+PTX_OPERATION struct ptx_copies *ptx_own_copies(void)
+{
+    static struct ptx_copies all[PTX_COPYING_THREADS];
+    if (ptx_host.now->tid[0] >= PTX_COPYING_THREADS) __builtin_trap();
+    return &all[ptx_host.now->tid[0]];
+}
+
+PTX_OPERATION void ptx_copy_begin(uint64_t to, uint64_t from)
+{
+    struct ptx_copies *own = ptx_own_copies();
+    if (own->count == PTX_COPIES) __builtin_trap();
+    own->to[own->count] = memset(ptx_at(to, 16), 0xa5, 16);
+    own->from[own->count++] = ptx_reached(from, 16);
+}
+
+PTX_OPERATION void ptx_copies_end(void)
+{
+    struct ptx_copies *own = ptx_own_copies();
+    for (; own->count; own->count--) memcpy(own->to[own->count - 1], own->from[own->count - 1], 16);
 }
 
 #endif

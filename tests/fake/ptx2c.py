@@ -104,6 +104,17 @@ def mma(mods: list[str], x: list[str]) -> str:
     return call + "".join(put(v, "b32", f"d[{i}]") for i, v in enumerate(d))
 
 
+def to_shared(name: str, x: list[str]) -> str:
+    """Translates an asynchronous copy, the wait for it, or the load of a matrix unit's operand."""
+    places = [f"(uint64_t){v[1:-1].replace('%', '')}" for v in x if v[0] == "["]
+    if name == "cp.async.cg.shared.global" and x[2:] == ["16"]:
+        return f"ptx_copy_begin({places[0]},{places[1]});"
+    if name == "ldmatrix.sync.aligned.m8n8.x4.shared.b16":
+        moves = (put(v, "b32", f"d[{i}]") for i, v in enumerate(re.findall(r"%\w+", x[0])))
+        return f"uint32_t d[4];ptx_ldmatrix({places[0]},d);" + "".join(moves)
+    return {"cp.async.wait_all": "ptx_copies_end();"}[name]
+
+
 def on_bits(op: str, mods: list[str], x: list[str]) -> str | None:
     t = mods[-1]
     a, b = (get(v, t) for v in [*x, "0"][1:3])
@@ -172,6 +183,8 @@ def instruction(name: str, x: list[str]) -> str:
     if op in ("ld", "st", "atom", "red"):
         return memory(op, mods, x)
     t = mods[-1]
+    if op in ("cp", "ldmatrix"):
+        return to_shared(name, x)
     if op == "mma":
         return mma(mods, x)
     if op == "cvt":
@@ -228,6 +241,10 @@ def statement(line: str) -> str:
 def cost(name: str) -> collections.Counter[str]:
     """An instruction's part of struct ptx_counts. A load with a guard counts even where that is false."""
     op, *mods = name.split(".")
+    if op == "ldmatrix":
+        return collections.Counter(instructions=1, shared_loads=1)
+    if name.startswith("cp.async.cg"):
+        return collections.Counter(instructions=1, loads=1, bytes=16)
     if op != "ld" or {"param", "const", "local"} & set(mods):
         return collections.Counter(instructions=1)
     if "shared" in mods:

@@ -160,7 +160,7 @@ def main():
     checks.say(may_be_fused("mul.f32 %f3, %f1, %f2;\nadd.rn.f32 %f5, %f3, %f4;") == ["mul.f32"], "what may be fused is seen")
     for image in images:
         has_units = not image.name.startswith(WITHOUT_MATRIX_UNITS)
-        own = [name for name in names if has_units or name != "tiles_matrix"]
+        own = [name for name in names if has_units or not name.endswith("_matrix")]
         checks.say((b"mycel_tiles_matrix" in image.read_bytes()) == has_units, f"{image.name}: {'with' if has_units else 'without'} matrix units")
         if image.name.startswith("gfx"):
             check_amd(checks, image, own)

@@ -61,7 +61,8 @@ static void print_seed(const json_t *off)
                                            {"lesson", "the method for short texts"},
                                            {"general", "protecting general answers"},
                                            {"packing", "packing rows"},
-                                           {"lesson-q8", "the faster profile lesson-q8"}};
+                                           {"lesson-q8", "the faster profile lesson-q8"},
+{"repro-int8", "the faster profile repro-int8"}};
     char text[512] = "turned off ";
     const json_t *name;
     size_t i, size = strlen(text);
@@ -196,6 +197,7 @@ static void print_plan(const struct output *out, const json_t *plan)
            field_true(plan, "adapter") ? "an adapter of " : "",
            text_count(parameters, field_number(plan, "parameters", 0)),
            text_bytes(memory, field_number(plan, "memory_bytes", 0)));
+    if (field_text(plan, "profile", NULL)) printf("profile    %s\n", field_text(plan, "profile", ""));
     double peers = field_number(plan, "peers", 1);
     char time[TEXT_SIZE];
     const double time_s = field_number(plan, "time_s", 0), rounds = field_number(plan, "rounds", 0);

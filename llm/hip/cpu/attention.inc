@@ -160,14 +160,16 @@ static void attention_softmax(const struct softmax_of *of, size_t row, float *s)
 
 static void attention_unkept(const struct hip_attention *a, const struct cpu_worker *w);
 static void attention_grad_unkept(const struct hip_attention_grad *a, const struct cpu_worker *w);
+static void attention_fused(const struct hip_attention *a, const struct cpu_worker *w);
+static void attention_grad_fused(const struct hip_attention_grad *a, const struct cpu_worker *w);
 
 static void kernel_attention(const void *args, const struct cpu_worker *w)
 {
     const struct hip_attention *a = args;
     check(a->context <= HIP_MAX_CONTEXT && a->head_dim <= HIP_MAX_HEAD_DIM && a->kv_heads &&
           a->heads % a->kv_heads == 0);
-    if (!a->probs) {
-        attention_unkept(a, w);
+    if (a->lse || !a->probs) {
+        (a->lse ? attention_fused : attention_unkept)(a, w);
         return;
     }
     const size_t context = a->context, dim = a->head_dim, group = a->heads / a->kv_heads, ldy = (size_t)a->heads * dim;
@@ -193,20 +195,26 @@ static void kernel_attention(const void *args, const struct cpu_worker *w)
     }
 }
 
-// Gradient of a row's softmax: ds overwrites p; g is the gradient of p.
-static void attention_softmax_grad(float *p, const float *g, size_t visible, float scale)
+// Row-reduce of the products of two rows.
+INLINE float row_dot(const float *a, const float *b, size_t count)
 {
     vf partial[V_PARTIALS];
     partials_clear(partial);
-    for (size_t j = 0; j < visible; j += 32) {
+    for (size_t j = 0; j < count; j += 32) {
         for (size_t v = 0; v < V_PARTIALS; v++) {
             size_t at = j + v * W;
-            if (at >= visible) break;
-            size_t n = left(visible, at);
-            partial[v] = v_fma_n(v_load_n(p + at, n), v_load_n(g + at, n), partial[v], n);
+            if (at >= count) break;
+            size_t n = left(count, at);
+            partial[v] = v_fma_n(v_load_n(a + at, n), v_load_n(b + at, n), partial[v], n);
         }
     }
-    vf r = v_set(v_tree(partial));
+    return v_tree(partial);
+}
+
+// Gradient of a row's softmax: ds overwrites p; g is the gradient of p.
+static void attention_softmax_grad(float *p, const float *g, size_t visible, float scale)
+{
+    vf r = v_set(row_dot(p, g, visible));
     for (size_t j = 0; j < visible; j += W) {
         size_t n = left(visible, j);
         vf d = v_mul(v_load_n(p + j, n), v_sub(v_load_n(g + j, n), r));
@@ -219,8 +227,8 @@ static void kernel_attention_grad(const void *args, const struct cpu_worker *w)
     const struct hip_attention_grad *a = args;
     check(a->context <= HIP_MAX_CONTEXT && a->head_dim <= HIP_MAX_HEAD_DIM && a->kv_heads &&
           a->heads % a->kv_heads == 0);
-    if (!a->probs) {
-        attention_grad_unkept(a, w);
+    if (a->lse || !a->probs) {
+        (a->lse ? attention_grad_fused : attention_grad_unkept)(a, w);
         return;
     }
     const size_t context = a->context, dim = a->head_dim, group = a->heads / a->kv_heads, ldy = (size_t)a->heads * dim;

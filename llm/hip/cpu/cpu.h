@@ -8,11 +8,19 @@
 
 #define CPU_SCRATCH ((size_t)8 << 20)  // floats of each thread, and again as many shared by all; touched only as needed
 
+struct cpu_range {
+    size_t from, to;
+};
+
+// Computes these outputs. The rows begin at a multiple of INT8_LINES, the columns at one of INT8_GRAIN (int8.h).
+typedef void cpu_int8_multiply(const struct hip_int8_gemm *g, struct cpu_range rows, struct cpu_range columns);
+
 struct cpu_worker {
     uint32_t thread, threads;
     struct pool *pool;  // NULL with one thread
     float *scratch;     // this thread's
     float *shared;
+    cpu_int8_multiply *int8_multiply;
 };
 
 typedef void cpu_kernel(const void *args, const struct cpu_worker *w);
@@ -31,9 +39,15 @@ static inline void cpu_barrier(const struct cpu_worker *w)
     if (w->threads > 1) pool_barrier(w->pool);
 }
 
-struct cpu_range {
-    size_t from, to;
-};
+static inline size_t cpu_least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline size_t cpu_round_up(size_t count, size_t grain)
+{
+    return (count + grain - 1) / grain * grain;
+}
 
 // This thread's part of `count`, in whole units of `grain`.
 static inline struct cpu_range cpu_part(const struct cpu_worker *w, size_t count, size_t grain)

@@ -8,6 +8,7 @@
 
 #include "llm/hip/cpu/answer.h"
 #include "llm/hip/cpu/cpu.h"
+#include "llm/hip/cpu/int8.h"
 
 enum { SPIN_NS = 25000 };  // more than the gap between two launches of a training step
 
@@ -51,6 +52,18 @@ static cpu_kernel *answer_of(enum hip_isa isa)
     return answer_portable;
 }
 
+static cpu_int8_multiply *int8_multiply_of(enum hip_isa isa)
+{
+#if defined(__x86_64__)
+    if (isa == HIP_ISA_AVX512 && answer_has_vnni()) return int8_multiply_vnni;
+    if (isa == HIP_ISA_AVX512) return int8_multiply_avx512;
+    if (isa == HIP_ISA_AVX2) return int8_multiply_avx2;
+#elif defined(__aarch64__)
+    if (isa == HIP_ISA_NEON) return answer_widest() == answer_neon ? int8_multiply_neon : int8_multiply_dotprod;
+#endif
+    return int8_multiply_portable;
+}
+
 // Reserves address space; pages take memory on first use.
 static float *reserve(size_t floats)
 {
@@ -73,8 +86,9 @@ static enum core_err open_workers(struct cpu_device *d, const struct hip_options
         if (err) return err;
     }
     float *shared = d->scratch + d->threads * CPU_SCRATCH;
+    cpu_int8_multiply *multiply = int8_multiply_of(d->isa);
     for (uint32_t i = 0; i < d->threads; i++) {
-        d->workers[i] = (struct cpu_worker){i, d->threads, d->pool, d->scratch + i * CPU_SCRATCH, shared};
+        d->workers[i] = (struct cpu_worker){i, d->threads, d->pool, d->scratch + i * CPU_SCRATCH, shared, multiply};
     }
     return CORE_ERR_OK;
 }

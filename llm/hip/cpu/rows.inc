@@ -47,7 +47,7 @@ INLINE float row_total(const float *x, size_t width, bool squares)
     return v_tree(p);
 }
 
-// One row of the norm; y may be x. Returns rstd.
+// One row of the norm; y may be x, or NULL. Returns rstd.
 INLINE float norm_row(const float *x, const float *weight, float *y, size_t width, float eps)
 {
     vf p[V_PARTIALS];
@@ -61,7 +61,7 @@ INLINE float norm_row(const float *x, const float *weight, float *y, size_t widt
         }
     }
     float rstd = 1.0f / sqrtf(v_tree(p) / (float)width + eps);
-    for (size_t j = 0; j < width; j += W) {
+    for (size_t j = 0; y && j < width; j += W) {
         size_t n = left(width, j);
         v_store_n(y + j, v_mul(v_mul(v_load_n(x + j, n), v_set(rstd)), v_load_n(weight + j, n)), n);
     }
@@ -73,7 +73,7 @@ static void kernel_norm(const void *args, const struct cpu_worker *w)
     const struct hip_norm *a = args;
     struct cpu_range rows = cpu_part(w, a->rows, 1);
     for (size_t i = rows.from; i < rows.to; i++)
-        a->rstd[i] = norm_row(a->x + i * a->width, a->weight, a->y + i * a->width, a->width, a->eps);
+        a->rstd[i] = norm_row(a->x + i * a->width, a->weight, a->y ? a->y + i * a->width : NULL, a->width, a->eps);
 }
 
 // `add` may be NULL; dx may be dy or add.
@@ -236,6 +236,17 @@ static void kernel_rotate(const void *args, const struct cpu_worker *w)
     }
 }
 
+INLINE vf v_gated(vf gate, vf up)
+{
+    return v_mul(v_mul(gate, v_sigmoid(gate)), up);
+}
+
+// The gate's gradient, from that of its activation and from the sigmoid s.
+INLINE vf v_gate_grad(vf through, vf s, vf slope)
+{
+    return v_mul(through, v_mul(s, v_fma(slope, v_sub(v_set(1), s), v_set(1))));
+}
+
 static void kernel_swiglu(const void *args, const struct cpu_worker *w)
 {
     const struct hip_swiglu *a = args;
@@ -245,8 +256,7 @@ static void kernel_swiglu(const void *args, const struct cpu_worker *w)
         float *y = a->y + i * a->width;
         for (size_t j = 0; j < a->width; j += W) {
             size_t n = left(a->width, j);
-            vf g = v_load_n(gate + j, n);
-            v_store_n(y + j, v_mul(v_mul(g, v_sigmoid(g)), v_load_n(up + j, n)), n);
+            v_store_n(y + j, v_gated(v_load_n(gate + j, n), v_load_n(up + j, n)), n);
         }
     }
 }
@@ -291,7 +301,7 @@ static void kernel_swiglu_grad(const void *args, const struct cpu_worker *w)
             }
             vf s = v_sigmoid(z);
             if (dup) v_store_n(dup + j, v_mul(d, v_mul(g, s)), n);
-            v_store_n(dgate + j, v_mul(v_mul(d, u), v_mul(s, v_fma(slope, v_sub(one, s), one))), n);
+            v_store_n(dgate + j, v_gate_grad(v_mul(d, u), s, slope), n);
         }
     }
 }

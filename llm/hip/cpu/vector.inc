@@ -481,6 +481,51 @@ INLINE vf v_neg(vf a)
     return v_float(vi_sub(v_bits(a), vi_set(INT32_MIN)));
 }
 
+// As v_load_n and v_store_n, but without a mask for whole vectors: AMD's processors store slowly under a mask.
+INLINE vf v_load_some(const float *p, size_t n)
+{
+    return n >= W ? v_load(p) : v_load_n(p, n);
+}
+INLINE void v_store_some(float *p, vf x, size_t n)
+{
+    if (n >= W)
+        v_store(p, x);
+    else
+        v_store_n(p, x, n);
+}
+
+// Operations on lanes of 32-bit integers that the compiler knows for every width.
+typedef int32_t v_signed __attribute__((vector_size(4 * W)));
+typedef uint32_t v_unsigned __attribute__((vector_size(4 * W)));
+typedef float v_real __attribute__((vector_size(4 * W)));
+
+INLINE vi vi_load(const void *p)
+{
+    vi x;
+    memcpy(&x, p, sizeof x);
+    return x;
+}
+INLINE void vi_store(void *p, vi x)
+{
+    memcpy(p, &x, sizeof x);
+}
+INLINE vi vi_max(vi a, vi b)
+{
+    return (vi)__builtin_elementwise_max((v_signed)a, (v_signed)b);
+}
+INLINE vi vi_xor(vi a, vi b)
+{
+    return a ^ b;
+}
+INLINE vi vi_shift_left(vi a, int bits)
+{
+    return (vi)((v_unsigned)a << bits);
+}
+INLINE vf v_convert(vi a)
+{
+    return v_float((vi) __builtin_convertvector((v_signed)a, v_real));
+}
+
 // The halving tree over 32 partials.
 INLINE float v_tree(const vf *p)
 {

@@ -15,8 +15,8 @@ struct llm_gpu {
     struct hip_device device;
     struct gpu_device gpu;  // it has no error between two calls of the backend: `why` and the streams take them
     struct gpu_module module;
-    struct gpu_function *functions[GPU_KERNEL_COUNT];   // tiles_matrix is NULL without matrix units
-    enum gpu_verdict matrix_units[GPU_TRANSPOSED + 1];  // for each type of matrix
+    struct gpu_function *functions[GPU_KERNEL_COUNT];   // the two for matrix units are NULL without them
+    enum gpu_verdict matrix_units[GPU_INT8_OPERANDS + 1];  // for each type of matrix
     enum gpu_verdict few_rows[HIP_WEIGHT_TYPES];
     uint32_t units;
     struct gpu_blas *blas;  // for fast-bf16, opened on first use; NULL: not available
@@ -86,10 +86,18 @@ bool gpu_plan_experts(struct hip_stream *stream, const struct hip_experts *a);
 void gpu_tiles_forward(struct llm_stream *s, const struct hip_frozen *f, const struct gpu_answer_block *x);
 void gpu_tiles_backward(struct llm_stream *s, const struct hip_frozen *f);
 void gpu_tiles_run(struct llm_stream *s, enum gpu_kernel kernel, struct gpu_tiles *t);
+// Profile repro-int8 (gpu_int8.c); gpu_int8_run is one launch of a given product kernel.
+void gpu_plan_int8_round(struct llm_stream *s, const struct hip_int8_round *a);
+void gpu_plan_int8_gemm(struct llm_stream *s, const struct hip_int8_gemm *g);
+void gpu_int8_run(struct llm_stream *s, enum gpu_kernel kernel, struct hip_int8_gemm g);
+void gpu_plan_fused(struct llm_stream *s, const struct hip_attention *a);
+void gpu_plan_fused_grad(struct llm_stream *s, const struct hip_attention_grad *a);
+// The forward pass of this gradient, with dy in place of y.
+struct hip_attention gpu_attention_of(const struct hip_attention_grad *a);
 // True if `mycel hw --test` had passed on the stream's GPU when the stream first asked (gpu_first_use.c).
 bool gpu_has_passed_test(struct llm_stream *s);
-// Whether the stream may use tiles_matrix for this type or GPU_TRANSPOSED (gpu_first_use.c). The first call for a
-// type runs a check and waits for the stream; scratch memory stays as it is.
+// Whether the stream may use matrix units for this type, GPU_TRANSPOSED or GPU_INT8_OPERANDS (gpu_first_use.c). The
+// first call for a type runs a check and waits for the stream; scratch memory stays as it is.
 bool gpu_matrix_units_usable(struct llm_stream *s, enum hip_weight_type type);
 // The same for gpu_answer_few.
 bool gpu_few_rows_usable(struct llm_stream *s, enum hip_weight_type type);
@@ -101,6 +109,7 @@ struct gpu_frozen_by {
 };
 void gpu_frozen(struct llm_stream *s, const struct hip_frozen *f, const struct gpu_frozen_by *by);
 extern const struct gpu_frozen_by gpu_frozen_exact;  // for repro-fp32
+extern const struct gpu_frozen_by gpu_frozen_int8;
 // The vendor's BLAS for this stream's device, or NULL.
 struct gpu_blas *gpu_open_blas(struct llm_stream *s);
 

@@ -236,15 +236,31 @@ struct gpu_nonfinite {
     size_t count;      // elements of x, or of counts
 };
 
-// Fused attention (profile fast-bf16) for head_dim <= 64. `lse` is each row's log-sum-exp, `delta` the dot product of
-// dy and y; both are [batch, heads, context].
-#define GPU_FUSED_DIM 64
+// Fused attention. `delta` is the dot product of dy and y, and has the layout of `lse`.
+#define GPU_FUSED_TILE 64  // queries, keys or columns of a head at a time
 struct gpu_fused {
-    const float *q, *k, *v, *dy;
+    const float *q, *k, *v, *dy, *sinks;
     float *y, *lse, *delta, *dq, *dk, *dv;
-    size_t ldq, ldk, ldy;
-    uint32_t context, heads, group, dim;  // group: query heads per key head
+    size_t ldq, ldk;
+    uint32_t batch, context, heads, dim;
+    uint32_t group;   // query heads per key head
+    uint32_t window;  // 1 to the context
     float scale;
+    uint32_t by_fours;  // the heads of q, k, v and dy consist of aligned groups of four
+};
+
+// A GPU's layout of struct hip_int8: the tiles of 128 lines follow one another. A stage is a tile in shared memory.
+#define GPU_INT8_PIECES   (HIP_INT8_BLOCK / 16)
+#define GPU_INT8_OPERANDS ((enum hip_weight_type)(GPU_TRANSPOSED + 1))  // as a type of matrix, for checks
+#define GPU_INT8_DYNAMIC  (4 * sizeof(struct gpu_int8_stage))           // shared memory of NVIDIA's int8_matrix
+struct __attribute__((aligned(16))) gpu_int8_stage {
+    uint32_t pieces[GPU_INT8_PIECES][HIP_INT8_BLOCK][4];  // 16 neighbours of a line each
+    float scales[HIP_INT8_BLOCK];
+};
+struct __attribute__((aligned(16))) gpu_int8_tile {
+    uint32_t pieces[GPU_INT8_PIECES][HIP_INT8_BLOCK][4];
+    float scales[HIP_INT8_BLOCK];
+    float unused[HIP_INT8_BLOCK];
 };
 
 // y[rows, columns] = x[rows, columns at ld] in bfloat16; columns and ld are multiples of 4.
@@ -297,6 +313,12 @@ struct gpu_to_bf16 {
     X(fused_delta, gpu_fused)               \
     X(fused_dq, gpu_fused)                  \
     X(fused_dkv, gpu_fused)                 \
+    X(fused_wide, gpu_fused)                \
+    X(fused_wide_dq, gpu_fused)             \
+    X(fused_wide_dkv, gpu_fused)            \
+    X(int8_round, hip_int8_round)           \
+    X(int8_dots, hip_int8_gemm)             \
+    X(int8_matrix, hip_int8_gemm)           \
     X(to_bf16, gpu_to_bf16)                 \
     X(move, gpu_move)                       \
     X(experts_choose, gpu_experts_choose)   \

@@ -73,13 +73,21 @@ static void gpu_close(struct hip_device *device)
     free(d);
 }
 
+static uint32_t dynamic_bytes(const struct llm_gpu *d, enum gpu_kernel kernel)
+{
+    return kernel == GPU_int8_matrix && !d->gpu.amd ? GPU_INT8_DYNAMIC : 0;
+}
+
 static bool functions_find(void *device, const struct gpu_image *image)
 {
     struct llm_gpu *d = device;
     for (uint32_t i = 0; i < GPU_KERNEL_COUNT; i++) {
-        const bool is_in_image = i != GPU_tiles_matrix || image->matrix_units;
+        const bool is_in_image = (i != GPU_tiles_matrix && i != GPU_int8_matrix) || image->matrix_units;
         d->functions[i] = is_in_image ? gpu_module_find(&d->module, function_names[i]) : NULL;
     }
+    const uint32_t dynamic = dynamic_bytes(d, GPU_int8_matrix);
+    if (d->functions[GPU_int8_matrix] && dynamic)
+        gpu_function_allow_dynamic(&d->gpu, d->functions[GPU_int8_matrix], dynamic);
     return !d->gpu.error;
 }
 
@@ -258,7 +266,8 @@ static void gpu_zero(struct hip_stream *stream, void *device, size_t size)
 const char *gpu_launch_now(struct llm_stream *s, enum gpu_kernel kernel, const uint32_t grid[3], void *args)
 {
     static const uint32_t block[3] = {GPU_BLOCK, 1, 1};
-    gpu_function_launch(&s->queue, gpu_of(&s->stream)->functions[kernel], grid, block, 0, args);
+    const struct llm_gpu *d = gpu_of(&s->stream);
+    gpu_function_launch(&s->queue, d->functions[kernel], grid, block, dynamic_bytes(d, kernel), args);
     return function_names[kernel];
 }
 

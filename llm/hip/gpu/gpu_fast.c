@@ -3,7 +3,7 @@
 #include "core/check.h"
 #include "llm/hip/gpu/gpu.h"
 
-enum { FOURS = 4, QUERIES = 64, KEYS = 32, GRID_MAX = 65535, LINE = 256 };
+enum { FOURS = 4, LINE = 256 };
 
 static uint32_t blocks(size_t count, size_t each)
 {
@@ -104,61 +104,23 @@ static bool fast_frozen(struct llm_stream *s, const struct hip_frozen *f)
     return true;
 }
 
-static bool fused_fits(uint32_t batch, uint32_t heads, uint32_t head_dim)
-{
-    return batch && heads && head_dim <= GPU_FUSED_DIM && batch <= GRID_MAX && heads <= GRID_MAX;
-}
-
-// lse and delta are stored in the buffer for probabilities, which has context * context floats per head: too few for a
-// context of 1.
-static bool room_for_rows(uint32_t context)
-{
-    return context >= 2;
-}
-
-// Cases that the fused kernels don't support.
-static bool is_special(const float *sinks, uint32_t window, uint32_t context)
-{
-    return sinks || (window && window < context);
-}
-
+// `lse` takes the place of the probabilities, in their memory.
 static bool fast_attention(struct llm_stream *s, const struct hip_attention *a)
 {
-    if (!a->probs || is_special(a->sinks, a->window, a->context) || !fused_fits(a->batch, a->heads, a->head_dim) ||
-        !room_for_rows(a->context))
-        return false;
-    struct gpu_fused f = {.q = a->q, .k = a->k, .v = a->v, .y = a->y, .lse = a->probs, .ldq = a->ldq, .ldk = a->ldk};
-    f.ldy = (size_t)a->heads * a->head_dim;
-    f.context = a->context;
-    f.heads = a->heads;
-    f.group = a->heads / a->kv_heads;
-    f.dim = a->head_dim;
-    f.scale = a->scale;
-    gpu_run(s, GPU_fused, blocks(a->context, QUERIES), a->heads, a->batch, &f);
+    struct hip_attention fused = *a;
+    if (!a->probs || a->head_dim > HIP_FUSED_HEAD_DIM) return false;
+    fused.lse = a->probs;
+    gpu_plan_fused(s, &fused);
     return true;
 }
 
 static bool fast_attention_grad(struct llm_stream *s, const struct hip_attention_grad *a)
 {
-    if (!a->probs || is_special(a->sinks, a->window, a->context) || !fused_fits(a->batch, a->heads, a->head_dim) ||
-        !room_for_rows(a->context))
-        return false;
-    check(a->y);  // instead of probabilities, the gradient uses the forward pass's result
-    struct gpu_fused f = {.q = a->q, .k = a->k, .v = a->v, .dy = a->dy, .dq = a->dq, .dk = a->dk, .dv = a->dv};
-    f.y = (float *)(uintptr_t)a->y;
-    f.lse = a->probs;
-    f.delta = a->probs + (size_t)a->batch * a->heads * a->context;
-    f.ldq = a->ldq;
-    f.ldk = a->ldk;
-    f.ldy = (size_t)a->heads * a->head_dim;
-    f.context = a->context;
-    f.heads = a->heads;
-    f.group = a->heads / a->kv_heads;
-    f.dim = a->head_dim;
-    f.scale = a->scale;
-    gpu_run(s, GPU_fused_delta, blocks(a->context, GPU_BLOCK), a->heads, a->batch, &f);
-    gpu_run(s, GPU_fused_dq, blocks(a->context, KEYS), a->heads, a->batch, &f);
-    gpu_run(s, GPU_fused_dkv, blocks(a->context, KEYS), a->kv_heads, a->batch, &f);
+    struct hip_attention_grad fused = *a;
+    if (!a->probs || a->head_dim > HIP_FUSED_HEAD_DIM) return false;
+    check(a->y);
+    fused.lse = a->probs;
+    gpu_plan_fused_grad(s, &fused);
     return true;
 }
 

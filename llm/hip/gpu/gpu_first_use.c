@@ -22,6 +22,7 @@ enum {
     LDY = OUTS + 3,
     BLOCKS_MOST = HIP_CHUNK / GPU_ANSWER_BLOCK + 3,  // of a transposed matrix: more than a chunk
     BLOCKS_LEAST = 7,                                // rounded up to the type's own blocks
+    INT8_BLOCKS = 3,  // so that a pair of tiles in shared memory is used again
     LARGEST_WEIGHT = 1024,
     // For few rows: a ragged block of outputs, and more than one part of the columns.
     FEW_ROWS = GPU_ANSWER_ROWS - 1,
@@ -32,6 +33,7 @@ enum {
 // The check's memory, on the host and on the device.
 struct trial {
     struct gpu_answer_block x[ROWS * BLOCKS_MOST], weights[OUTS * BLOCKS_MOST];  // no type has larger blocks
+    struct gpu_int8_tile left[2 * INT8_BLOCKS], right[INT8_BLOCKS];
     uint32_t expected[ROWS * LDY], got[ROWS * LDY];                              // floats' bits
 };
 
@@ -48,6 +50,16 @@ static void fill_blocks(struct gpu_answer_block *blocks, size_t count, struct rn
     }
 }
 
+static void fill_tiles(struct gpu_int8_tile *tiles, size_t count, struct rng *r)
+{
+    for (struct gpu_int8_tile *t = tiles; t < tiles + count; t++) {
+        for (size_t line = 0; line < HIP_INT8_BLOCK; line++) {
+            for (size_t i = 0; i < HIP_INT8_BLOCK / 4; i++) t->pieces[i / 4][line][i % 4] = rng_u32(r);
+            t->scales[line] = 1.0f + (float)(rng_u32(r) >> 11) * 0x1p-21f;
+        }
+    }
+}
+
 // ---- matrix units ----
 
 // Fills `host` with random operands, and returns their product in the copy `device`, without its y.
@@ -56,7 +68,13 @@ static struct gpu_tiles trial_fill(struct trial *host, const struct trial *devic
     struct gpu_tiles t = {.weight = {device->weights, type, OUTS, 0, 0}, .x = device->x, .ldy = LDY, .rows = ROWS};
     struct rng r = rng_from(type, 0);
     fill_blocks(host->x, sizeof host->x / sizeof *host->x, &r);
-    if (type == GPU_TRANSPOSED) {
+    if (type == GPU_INT8_OPERANDS) {
+        t.x = (const void *)device->left;
+        t.weight.data = device->right;
+        t.weight.columns = INT8_BLOCKS * HIP_INT8_BLOCK;
+        fill_tiles(host->left, sizeof host->left / sizeof *host->left, &r);
+        fill_tiles(host->right, INT8_BLOCKS, &r);
+    } else if (type == GPU_TRANSPOSED) {
         t.weight.columns = BLOCKS_MOST * GPU_ANSWER_BLOCK;
         t.row_size = BLOCKS_MOST * sizeof *host->weights;
         fill_blocks(host->weights, sizeof host->weights / sizeof *host->weights, &r);
@@ -73,7 +91,13 @@ static struct gpu_tiles trial_fill(struct trial *host, const struct trial *devic
 static bool trial_run(struct llm_stream *s, enum gpu_kernel kernel, struct gpu_tiles t, void *y, uint32_t *out)
 {
     t.y = y;
-    gpu_tiles_run(s, kernel, &t);
+    if (t.weight.type == GPU_INT8_OPERANDS) {
+        const struct hip_int8 left = {(void *)t.x, t.rows, t.weight.columns, false};
+        const struct hip_int8 right = {(void *)t.weight.data, t.weight.rows, t.weight.columns, true};
+        gpu_int8_run(s, kernel, (struct hip_int8_gemm){left, right, NULL, y, t.ldy});
+    } else {
+        gpu_tiles_run(s, kernel, &t);
+    }
     hip_download(&s->stream, out, y, sizeof *out * ROWS * LDY);
     s->err = hip_stream_wait(&s->stream);
     return !s->err;
@@ -101,13 +125,15 @@ static enum gpu_verdict compare_matrix_units(struct llm_stream *s, enum hip_weig
 {
     const struct hip_facts *facts = &((const struct llm_gpu *)s->stream.device)->gpu.facts;
     const struct gpu_tiles t = trial_fill(host, device, type);
-    const char *name = type == GPU_TRANSPOSED ? "gradients" : hip_weight_name(type);
+    const bool is_int8 = type == GPU_INT8_OPERANDS;
+    const char *name = is_int8 ? "repro-int8" : "gradients";
+    if (type < GPU_TRANSPOSED) name = hip_weight_name(type);
     struct hip_check c;
     hip_upload(&s->stream, device, host, offsetof(struct trial, expected));
     // This also waits for earlier launches, whose failure isn't the matrix units'.
-    if (!trial_run(s, GPU_tiles_large, t, device->expected, host->expected)) return GPU_UNKNOWN;
+    if (!trial_run(s, is_int8 ? GPU_int8_dots : GPU_tiles_large, t, device->expected, host->expected)) return GPU_UNKNOWN;
     if (has_crashed(facts) || !hip_check_begin(&c, facts, name)) return GPU_REFUSED;
-    const bool same = trial_run(s, GPU_tiles_matrix, t, device->got, host->got) &&
+    const bool same = trial_run(s, is_int8 ? GPU_int8_matrix : GPU_tiles_matrix, t, device->got, host->got) &&
                       !memcmp(host->expected, host->got, sizeof host->got);
     return conclude(s, &c, same);
 }

@@ -300,22 +300,29 @@ static void plan_attention(struct llm_stream *s, const struct hip_attention *a)
     }
 }
 
+struct hip_attention gpu_attention_of(const struct hip_attention_grad *a)
+{
+    return (struct hip_attention){.q = a->q,
+                                  .k = a->k,
+                                  .v = a->v,
+                                  .ldq = a->ldq,
+                                  .ldk = a->ldk,
+                                  .probs = a->probs,
+                                  .y = (float *)(uintptr_t)a->dy,
+                                  .batch = a->batch,
+                                  .context = a->context,
+                                  .heads = a->heads,
+                                  .kv_heads = a->kv_heads,
+                                  .head_dim = a->head_dim,
+                                  .scale = a->scale,
+                                  .window = a->window};
+}
+
 // Gradient for the sequences of `a`. Their score gradients `g` fit scratch memory, and so do their probabilities
 // `again`, which are recomputed if they weren't stored.
 static void attention_grad_part(struct llm_stream *s, const struct hip_attention_grad *a, float *g, float *again)
 {
-    const struct hip_attention forward = {.q = a->q,
-                                          .k = a->k,
-                                          .v = a->v,
-                                          .ldq = a->ldq,
-                                          .ldk = a->ldk,
-                                          .probs = a->probs,
-                                          .y = (float *)(uintptr_t)a->dy,
-                                          .batch = a->batch,
-                                          .context = a->context,
-                                          .heads = a->heads,
-                                          .kv_heads = a->kv_heads,
-                                          .head_dim = a->head_dim};
+    const struct hip_attention forward = gpu_attention_of(a);
     for (size_t h = 0; h < a->heads / a->kv_heads; h++) {
         const struct places w = places_of(&forward, h, again);
         const struct place scores = {g, a->context, a->kv_heads * w.square, w.square};
@@ -522,6 +529,9 @@ void gpu_plan(struct llm_stream *s, enum hip_kernel k, const void *args)
         if (!s->err) s->err = CORE_ERR_UNSUPPORTED;
         return;
     case HIP_KERNEL_FROZEN: gpu_frozen(s, args, &gpu_frozen_exact); return;
+    case HIP_KERNEL_INT8_FROZEN: gpu_frozen(s, args, &gpu_frozen_int8); return;
+    case HIP_KERNEL_INT8_ROUND: gpu_plan_int8_round(s, args); return;
+    case HIP_KERNEL_INT8_GEMM: gpu_plan_int8_gemm(s, args); return;
     case HIP_KERNEL_FROZEN_EMBED: {
         const struct hip_frozen_embed *a = args;
         unpack(s, &a->table, a->tokens, 0, a->rows, a->y);
@@ -530,8 +540,8 @@ void gpu_plan(struct llm_stream *s, enum hip_kernel k, const void *args)
     case HIP_KERNEL_NORM: plan_norm(s, args); return;
     case HIP_KERNEL_HEAD_NORM: plan_head_norm(s, args); return;
     case HIP_KERNEL_HEAD_NORM_GRAD: plan_head_norm_grad(s, args); return;
-    case HIP_KERNEL_ATTENTION: plan_attention(s, args); return;
-    case HIP_KERNEL_ATTENTION_GRAD: plan_attention_grad(s, args); return;
+    case HIP_KERNEL_ATTENTION: (((const struct hip_attention *)args)->lse ? gpu_plan_fused : plan_attention)(s, args); return;
+    case HIP_KERNEL_ATTENTION_GRAD: (((const struct hip_attention_grad *)args)->lse ? gpu_plan_fused_grad : plan_attention_grad)(s, args); return;
     case HIP_KERNEL_NORM_GRAD: plan_norm_grad(s, args); return;
     case HIP_KERNEL_SUM: {
         const struct hip_sum *a = args;

@@ -5,6 +5,12 @@
 #include "core/check.h"
 #include "llm/jobs/train/built_in.h"
 
+enum hip_profile spec_profile(const struct run_spec *spec)
+{
+    enum hip_profile profile;
+    return hip_profile_of(&spec->kernel_spec, &profile) ? profile : HIP_PROFILE_REPRO_FP32;
+}
+
 bool run_spec_whole(const struct run_spec *spec)
 {
     return spec->has_base && !spec_model(spec)->adapter.rank;

@@ -3,6 +3,7 @@
 #ifndef LLM_JOBS_TRAIN_MODEL_SPEC_H
 #define LLM_JOBS_TRAIN_MODEL_SPEC_H
 
+#include "llm/hip/device.h"
 #include "llm/model/config.h"
 #include "llm/model/retention.h"
 #include "runs/train/run_spec.h"
@@ -29,6 +30,8 @@ static inline bool run_is_program(const struct run_spec *spec)
     return spec->trainer == TRAINER_PROGRAM;
 }
 
+// The run's profile, for estimates of memory: repro-fp32 if this program doesn't know its rules.
+enum hip_profile spec_profile(const struct run_spec *spec);
 // Does the run train all parameters of an existing model, starting from its weights?
 bool run_spec_whole(const struct run_spec *spec);
 // The model that the run trains an adapter for; NULL: all parameters are trained.

@@ -62,7 +62,7 @@ static struct buffers take_buffers(struct workspace *w, const struct model_confi
 
 static uint64_t device_memory(const struct model_config *c, uint32_t rows, bool ends, bool follows)
 {
-    struct workspace measured = {NULL, 0};
+    struct workspace measured = {0};
     (void)take_buffers(&measured, c, rows, ends, follows);
     return measured.used;
 }
@@ -105,7 +105,7 @@ static enum core_err open_device(struct answer_reader *r, const struct answer_op
     if (!err) err = model_views_bring(&r->views, c, r->device, r->stream, false);
     if (!err) err = open_host(r);
     if (err) return err;
-    struct workspace w = {r->memory, 0};
+    struct workspace w = {.base = r->memory};
     r->buffers = take_buffers(&w, c, r->rows, r->part.ends, follows(options));
     for (uint32_t i = 0; i < c->layers; i++) r->layers[i] = r->buffers.shared;
     r->pass_template = (struct forward){.config = c,

@@ -10,15 +10,15 @@ uint64_t work_memory(struct base_models *bases, const struct run_spec *spec, uin
 {
     struct model_config c = *spec_model(spec);
     if (windows > c.batch) c.batch = windows;
-    return trainer_memory(&c) + base_models_size(bases, run_spec_frozen(spec));
+    return trainer_memory(&c, spec_profile(spec)) + base_models_size(bases, run_spec_frozen(spec));
 }
 
-uint64_t work_whole_memory(const struct model_config *model)
+uint64_t work_whole_memory(const struct model_config *model, enum hip_profile profile)
 {
     // Beside the trainer: the round's parameters 4, its update 1, the last round's shards and sums 5, others' shards 2.
     // The outer step needs less, since the trainer is closed then.
     enum { BESIDE = 12 };
-    return trainer_memory(model) + BESIDE * tensors_elements(model);
+    return trainer_memory(model, profile) + BESIDE * tensors_elements(model);
 }
 
 // ---- losses ----

@@ -12,7 +12,7 @@ struct compute;
 // CPU's: for a device job's `memory_bytes`.
 uint64_t work_memory(struct base_models *bases, const struct run_spec *spec, uint32_t windows);
 // Memory that a run of a whole pretrained model takes on a peer, the trainer included.
-uint64_t work_whole_memory(const struct model_config *model);
+uint64_t work_whole_memory(const struct model_config *model, enum hip_profile profile);
 
 // Held-out loss, on a device's thread: of given parameters, over a part of the windows. UNKNOWN_VERSION: this program
 // doesn't know the run's numerics profile; errors of the trainer.

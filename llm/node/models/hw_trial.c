@@ -186,7 +186,7 @@ static enum core_err train(struct work *w)
     char why[CONFIG_WHY_SIZE];
     config.context = w->size->tokens;
     config.adapter = (struct adapter){.rank = 8, .alpha = 16, .targets = PROJECTIONS_ALL};
-    enum core_err err = trainer_open(&trainer, w->device, &config, &w->model.weights, 0, why);
+    enum core_err err = trainer_open(&trainer, w->device, &config, &w->model.weights, HIP_PROFILE_REPRO_FP32, 0, why);
     if (err) return err;
     err = take_steps(w, trainer, &config, HIP_PROFILE_LESSON_Q8);
     if (!err) err = take_steps(w, trainer, &config, HIP_PROFILE_REPRO_FP32);

@@ -88,6 +88,7 @@ static bool same_model(const struct model_config *a, const struct model_config *
 struct kept_trainer {
     struct trainer *trainer;
     struct model_config config;
+    enum hip_profile profile;
     struct base_models *bases;
     struct base *base;  // the trainer's model, held; NULL: none
 };
@@ -105,17 +106,18 @@ static bool same_base(const struct kept_trainer *k, const struct core_hash *base
     return base ? k->base && hash_equal(&k->base->root, base) : !k->base;
 }
 
-static enum core_err open_trainer(struct compute *c, const struct model_config *config, const struct core_hash *base)
+static enum core_err open_trainer(struct compute *c, const struct model_config *config, const struct core_hash *base,
+ enum hip_profile profile)
 {
     char why[CONFIG_WHY_SIZE] = "";
     compute_leave(c, NULL, NULL);
     struct kept_trainer *k = malloc(sizeof *k);
     if (!k) return CORE_ERR_NO_MEMORY;
-    *k = (struct kept_trainer){.config = *config, .bases = base ? *c->bases : NULL};
+    *k = (struct kept_trainer){.config = *config, .profile = profile, .bases = base ? *c->bases : NULL};
     enum core_err err = base ? base_hold(k->bases, base, &k->base, why) : CORE_ERR_OK;
     if (!err && base) err = model_base_fits(k->base->model, config, why);
     const struct model_weights *frozen = !err && base ? model_base_weights(k->base->model) : NULL;
-    if (!err) err = trainer_open(&k->trainer, c->device, config, frozen, c->place.memory_bytes, why);
+    if (!err) err = trainer_open(&k->trainer, c->device, config, frozen, profile, c->place.memory_bytes, why);
     compute_explain(c, err ? why : "");
     if (err) {
         k->trainer = NULL;
@@ -135,10 +137,10 @@ enum core_err compute_trainer(struct compute *c, const struct model_config *conf
     enum core_err err = compute_device(c, HIP_USE_TRAINING, &device);
     if (err) return err;
     const struct kept_trainer *k = compute_left(c, close_trainer);
-    if (!k || !same_model(config, &k->config) || !same_base(k, base)) err = open_trainer(c, config, base);
+    if (!k || !same_model(config, &k->config) || !same_base(k, base) || k->profile != profile)
+        err = open_trainer(c, config, base, profile);
     if (err) return err;
     k = compute_left(c, close_trainer);
-    trainer_set_profile(k->trainer, profile);
     compute_steps(c);
     *out = k->trainer;
     return CORE_ERR_OK;

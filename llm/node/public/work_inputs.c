@@ -43,7 +43,7 @@ static enum core_err check_machine(struct public_task *t)
                                    hip_profile_name(profile));
     if (refusal) return public_task_explain(t, CORE_ERR_UNSUPPORTED, "%s", refusal);
     // A GPU that is large enough has the trainer in its own memory.
-    const uint64_t trainer = trainer_memory(spec_model(training));
+    const uint64_t trainer = trainer_memory(spec_model(training), spec_profile(training));
     uint64_t needed = public_memory_bytes(training, is_steward);
     for (uint32_t i = 1; i < devices->count; i++)
         if (device_state(devices, &devices->device[i]) == DEVICE_UP &&

@@ -6,7 +6,7 @@
 
 static json_t *seed_json(uint32_t off)
 {
-    static const char *const names[SEED_OFF_KINDS] = {"lesson", "general", "packing", "lesson-q8", "timing", "fields"};
+    static const char *const names[SEED_OFF_KINDS] = {"lesson", "general", "packing", "lesson-q8", "timing", "fields", "repro-int8"};
     json_t *list = json_array();
     for (uint32_t i = 0; i < SEED_OFF_KINDS; i++)
         if (off >> i & 1) json_array_append_new(list, json_string(names[i]));
@@ -22,6 +22,7 @@ void plan_reading_add(json_t *fields, const struct train_plan *plan, const struc
     if (spec_retention(spec)->general) read -= read / spec_retention(spec)->period;
     if (spec->epochs.count) read = once * spec->epochs.count;
     json_object_set_new(fields, "epochs", spec->epochs.count ? json_integer(spec->epochs.count) : json_null());
+    json_object_set_new(fields, "profile", json_string(hip_profile_name(spec_profile(spec))));
     json_object_set_new(fields, "packed", json_boolean(data_packed(data, spec_model(spec))));
     json_object_set_new(fields, "read_tokens", json_integer((json_int_t)read));
     json_object_set_new(fields, "read_share", json_number(read / once));

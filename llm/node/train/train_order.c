@@ -65,28 +65,29 @@ static bool read_model(struct work_parts *p, struct session *s, const struct tra
 }
 
 // Memory for the trainer and the data beside it: parameters, momentum, two inner states, update and sums.
-static uint64_t memory_of(const struct model_config *model)
+static uint64_t memory_of(const struct model_config *model, enum hip_profile profile)
 {
-    if (model->family != FAMILY_BYTES && !model->adapter.rank) return work_whole_memory(model);
-    return trainer_memory(model) + 12 * tensors_elements(model) * sizeof(float);
+    if (model->family != FAMILY_BYTES && !model->adapter.rank) return work_whole_memory(model, profile);
+    return trainer_memory(model, profile) + 12 * tensors_elements(model) * sizeof(float);
 }
 
 // Suggests settings with which the same model would fit.
 static void tell_what_fits(const struct run_spec *spec, uint64_t budget, char out[CONFIG_WHY_SIZE])
 {
     struct model_config c = *spec_model(spec);
+    const enum hip_profile profile = spec_profile(spec);
     snprintf(out, CONFIG_WHY_SIZE, "take a smaller model, or run the peers with more --memory");
-    while (c.batch > 1 && memory_of(&c) > budget) c.batch /= 2;
-    const bool shorter = spec->has_base && memory_of(&c) > budget;
-    while (shorter && c.context > CONTEXT_TOLD && memory_of(&c) > budget) c.context /= 2;
-    if (memory_of(&c) <= budget) {
+    while (c.batch > 1 && memory_of(&c, profile) > budget) c.batch /= 2;
+    const bool shorter = spec->has_base && memory_of(&c, profile) > budget;
+    while (shorter && c.context > CONTEXT_TOLD && memory_of(&c, profile) > budget) c.context /= 2;
+    if (memory_of(&c, profile) <= budget) {
         char context[32] = "";
         if (shorter) snprintf(context, sizeof context, " and a context of %u", c.context);
         snprintf(out, CONFIG_WHY_SIZE, "a batch of %u%s would fit, or run the peers with more --memory", c.batch,
                  context);
     } else if (run_spec_whole(spec)) {
         c.adapter = (struct adapter){.rank = RANK_TOLD, .alpha = RANK_TOLD, .targets = PROJECTIONS_ALL};
-        if (memory_of(&c) <= budget)
+        if (memory_of(&c, profile) <= budget)
             snprintf(out, CONFIG_WHY_SIZE, "an adapter fits: leave --full out%s",
                      spec_model(spec)->batch > 1 ? ", and --batch" : "");
     }
@@ -95,7 +96,7 @@ static void tell_what_fits(const struct run_spec *spec, uint64_t budget, char ou
 static bool fits_memory(const struct work_parts *p, struct session *s, const struct run_spec *spec)
 {
     char fits[CONFIG_WHY_SIZE];
-    const uint64_t need = memory_of(spec_model(spec));
+    const uint64_t need = memory_of(spec_model(spec), spec_profile(spec));
     if (need <= p->devices->memory_bytes) return true;
     tell_what_fits(spec, p->devices->memory_bytes, fits);
     session_fail(s, CORE_ERR_NO_MEMORY, fits,
@@ -306,6 +307,18 @@ static bool members_can_send(const struct work_parts *p, struct session *s, cons
     return !err;
 }
 
+static bool read_profile(struct session *s, const struct train_request *r, struct run_spec *spec)
+{
+    enum hip_profile profile = train_plan_profile(r, spec);
+    if (r->profile && (!hip_profile_named(r->profile, &profile) || !hip_profile_trains(profile))) {
+        session_fail(s, CORE_ERR_USAGE, "give repro-int8, repro-fp32, lesson-q8 or fast-bf16", "unknown profile '%s'",
+                     r->profile);
+        return false;
+    }
+    spec->kernel_spec = hip_spec_hash(profile);
+    return true;
+}
+
 bool train_order_read(struct work_parts *p, struct session *s, const struct train_request *r, bool brief,
                       struct run_spec *spec)
 {
@@ -319,16 +332,10 @@ bool train_order_read(struct work_parts *p, struct session *s, const struct trai
     struct run_claims claims;
     if (!train_order_claims(s, r, &claims)) return false;
     const bool good = r->from ? read_from(p, s, r, spec) : read_model(p, s, r, spec, why);
-    if (!good || !members_can_send(p, s, r, spec) || !fits_memory(p, s, spec)) return false;
+    if (!good || !read_profile(s, r, spec)) return false;
+    if (!members_can_send(p, s, r, spec) || !fits_memory(p, s, spec)) return false;
     if (!read_hyper(s, r, brief, spec) || !read_epochs(s, r, spec) || !read_length(p, s, r, spec)) return false;
     if (run_claims_any(&claims)) spec->claims = claims;
-    const char *named = r->profile;
-    enum hip_profile profile = HIP_PROFILE_REPRO_FP32;
-    if (named && (!hip_profile_named(named, &profile) || !hip_profile_trains(profile))) {
-        session_fail(s, CORE_ERR_USAGE, "give repro-fp32, lesson-q8 or fast-bf16", "unknown profile '%s'", named);
-        return false;
-    }
-    spec->kernel_spec = hip_spec_hash(profile);
     if (r->seed_wrong) {
         session_fail(s, CORE_ERR_USAGE, "give a whole number below 2^63", "invalid seed");
         return false;
@@ -345,7 +352,7 @@ static enum core_err check_wire_limit(const struct work_parts *p, struct run_spe
 {
     const uint64_t most = wire_limit_elements(spec, spec->member_count);
     if (spec->elements <= most) return CORE_ERR_OK;
-    if (!run_is_program(spec) && memory_of(spec_model(spec)) <= p->devices->memory_bytes) {
+    if (!run_is_program(spec) && memory_of(spec_model(spec), spec_profile(spec)) <= p->devices->memory_bytes) {
         spec->member_count = 1;
         return CORE_ERR_OK;
     }

@@ -50,21 +50,22 @@ static enum core_err no_plan(const struct planning *p, enum core_err err, const 
     return err;
 }
 
-// Adapters are trained with the integer profile, unless the user chose one.
+// With --seed alone, a run has the parameters that it had in every release.
+enum hip_profile train_plan_profile(const struct train_request *r, const struct run_spec *spec)
+{
+    if (r->old_method) return HIP_PROFILE_REPRO_FP32;
+    return trains_adapter(spec) ? HIP_PROFILE_LESSON_Q8 : HIP_PROFILE_REPRO_INT8;
+}
+
 static enum core_err plan_profile(const struct planning *p)
 {
     struct run_spec *spec = p->spec;
-    enum hip_profile profile;
     if (!p->r->profile) {
-        const bool integers = trains_adapter(spec) && !p->r->old_method;
-        if (!integers && trains_adapter(spec)) p->plan->seed_off |= SEED_OFF_PROFILE;
-        spec->kernel_spec = hip_spec_hash(integers ? HIP_PROFILE_LESSON_Q8 : HIP_PROFILE_REPRO_FP32);
+        if (p->r->old_method) p->plan->seed_off |= trains_adapter(spec) ? SEED_OFF_PROFILE : SEED_OFF_INT8;
+        spec->kernel_spec = hip_spec_hash(train_plan_profile(p->r, spec));
     }
-    if (!hip_profile_of(&spec->kernel_spec, &profile) || profile != HIP_PROFILE_LESSON_Q8) return CORE_ERR_OK;
-    if (!trains_adapter(spec))
-        return no_plan(p, CORE_ERR_USAGE, "lesson-q8 is only for adapters of a pretrained model",
-                       "leave --profile out");
-    return CORE_ERR_OK;
+    if (spec_profile(spec) != HIP_PROFILE_LESSON_Q8 || trains_adapter(spec)) return CORE_ERR_OK;
+    return no_plan(p, CORE_ERR_USAGE, "lesson-q8 is only for adapters of a pretrained model", "leave --profile out");
 }
 
 static enum core_err plan_audits(const struct planning *p)

@@ -5,7 +5,7 @@
 // A user who sets a seed expects the same parameters as from every release. So a seed rules out whatever depends on the
 // machines' speed (audits, batch sizes by speed, fewer steps, an early end). Unless the user asks to keep the defaults,
 // it also rules out the methods of later releases: lessons (their steps, rate and tokens), general answers, packed rows
-// and the profile lesson-q8.
+// and the profiles lesson-q8 and repro-int8.
 #ifndef LLM_NODE_TRAIN_TRAIN_PLAN_H
 #define LLM_NODE_TRAIN_TRAIN_PLAN_H
 
@@ -25,8 +25,9 @@ enum seed_off {
     SEED_OFF_PROFILE = 8,
     SEED_OFF_TIMING = 16,
     SEED_OFF_FIELDS = 32,
+    SEED_OFF_INT8 = 64,
 };
-enum { SEED_OFF_KINDS = 6 };
+enum { SEED_OFF_KINDS = 7 };
 
 struct train_plan {
     bool lesson;        // the text's tokens are made as a lesson's (llm/model/text/lesson_parts.h)
@@ -47,6 +48,8 @@ struct train_plan {
 
 // Defaults for the model in `spec`. `brief`: the text is short, and is learned in fewer, larger rounds.
 struct hyper_parameters train_plan_hyper(const struct train_request *r, const struct run_spec *spec, bool brief);
+// The default for the model in `spec`.
+enum hip_profile train_plan_profile(const struct train_request *r, const struct run_spec *spec);
 // Sets the description's level (run_spec.h), and the settings that depend on it. `has_file`: the text is a file of this
 // machine. USAGE, UNSUPPORTED.
 CORE_MUST_USE enum core_err train_plan_make(struct train_plan *plan, const struct train_request *r, bool has_file,

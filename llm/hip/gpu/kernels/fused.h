@@ -1,286 +1,372 @@
-// FlashAttention (Dao et al., arXiv 2205.14135, 2307.08691), which keeps no probabilities in memory, and conversion to
-// bfloat16. For profile fast-bf16, whose results needn't be bit-exact.
+// Fused attention (struct hip_attention with `lse`), after FlashAttention (Dao et al., arXiv 2205.14135, 2307.08691).
+// It keeps no probabilities in memory, and has no atomics. A first pass finds each query's largest score, so no sum is
+// ever rescaled, and the bits don't depend on the size of tiles.
 //
-// A block has 16 x 16 threads. Thread (ty, tx) computes rows ty, ty + 16, ... of a tile of queries: columns tx and tx +
-// 16 of the scores with 32 keys, and columns 4 tx .. 4 tx + 3 of tiles with the head's width (at most 64, zero-padded).
+// A block owns 64 queries, or for dk and dv 64 keys, and meets the others 64 at a time, ascending. Thread (ty, tx) of
+// its 16 x 16 has the own rows ty + 16 i. Of their scores it has the columns tx + 16 j, and of their sums the columns
+// 4 tx to 4 tx + 3 in each half of 64 of a head. Hidden keys take part with a weight of +0. That can only change the
+// sign of a zero, which the rule's last "+ 0" removes.
 #ifndef LLM_HIP_GPU_KERNELS_FUSED_H
 #define LLM_HIP_GPU_KERNELS_FUSED_H
 
 #include "llm/hip/gpu/gpu_args.h"
 #include "llm/hip/gpu/kernels/product.h"
+#include "llm/hip/gpu/kernels/rows.h"
 #include "llm/hip/gpu/kernels/target.h"
 
-#define FUSED_KEYS  32
-#define FUSED_DIM   64
-#define FUSED_ROW   (FUSED_DIM + 4)   // row size of q, k and v in shared memory, in floats
-#define FUSED_SCORE (FUSED_KEYS + 4)  // the same for scores
-#define FUSED_NONE  -1e30f            // score of masked positions
+#define FUSED_PITCH (GPU_FUSED_TILE + 4)  // floats between rows in shared memory; reduces bank conflicts
 
-struct fused_head {
-    size_t q, k, y,
-        row;  // offsets of the block's head: in q and dq; k, v, dk and dv; y and dy; lse and delta
+struct fused_shared {
+    float a[GPU_FUSED_TILE * FUSED_PITCH], b[GPU_FUSED_TILE * FUSED_PITCH];
 };
 
-GPU_DEVICE fused_head fused_head_of(const gpu_fused &a, uint32_t batch, uint32_t head)
+// A head's rows of one sequence, from row `first` on.
+struct fused_rows {
+    const float *head;
+    size_t ld;
+    uint32_t first;
+};
+
+// Four neighbours have a square of two ty and two tx. NVIDIA's shared memory serves such reads twice as fast.
+GPU_DEVICE uint32_t fused_tx(void)
 {
-    const size_t first = (size_t)batch * a.context, of_keys = head / a.group;
-    return {first * a.ldq + (size_t)head * a.dim, first * a.ldk + of_keys * a.dim, first * a.ldy + (size_t)head * a.dim,
-            ((size_t)batch * a.heads + head) * a.context};
+    const uint32_t t = gpu_thread();
+    return (t & 1) | (t >> 1 & 6) | (t >> 2 & 8);
 }
 
-// Loads ROWS rows from `first` on, zero-padded beyond the context and the head's width.
-template <int ROWS>
-GPU_DEVICE void fused_load(float *to, const float *p, size_t ld, uint32_t first, uint32_t context, uint32_t dim)
+GPU_DEVICE uint32_t fused_ty(void)
 {
-    for (uint32_t at = gpu_thread(); at < ROWS * FUSED_DIM; at += GPU_BLOCK) {
-        const uint32_t row = at / FUSED_DIM, d = at % FUSED_DIM;
-        to[row * FUSED_ROW + d] = first + row < context && d < dim ? p[(size_t)(first + row) * ld + d] : 0.0f;
+    const uint32_t t = gpu_thread();
+    return (t >> 1 & 1) | (t >> 3 & 2) | (t >> 4 & 12);
+}
+
+// ---- tiles: 64 rows of one half of a head, with +0 beyond the context and the head ----
+
+// This thread's part, which it fetches before the barrier that frees shared memory.
+struct fused_fetched {
+    product_four rows[4];
+};
+
+GPU_DEVICE fused_fetched fused_fetch(const gpu_fused &a, const fused_rows &x, uint32_t half)
+{
+    const uint32_t d = half * GPU_FUSED_TILE + gpu_thread() % 16 * 4;
+    const uint32_t row = x.first + gpu_thread() / 16;
+    const float *from = x.head + row * x.ld + d;
+    fused_fetched f = {};
+#pragma unroll
+    for (uint32_t i = 0; i < 4; i++)
+        if (a.by_fours && row + 16 * i < a.context && d < a.dim) f.rows[i] = *(const product_four *)(from + 16 * i * x.ld);
+    return f;
+}
+
+GPU_DEVICE void fused_put(const gpu_fused &a, const fused_rows &x, uint32_t half, const fused_fetched &f, float *to)
+{
+    if (a.by_fours) {
+#pragma unroll
+        for (uint32_t i = 0; i < 4; i++)
+            *(product_four *)(to + (gpu_thread() / 16 + 16 * i) * FUSED_PITCH + gpu_thread() % 16 * 4) = f.rows[i];
+        return;
+    }
+    const uint32_t column = gpu_thread() % GPU_FUSED_TILE;
+    const uint32_t d = half * GPU_FUSED_TILE + column;
+#pragma unroll 1
+    for (uint32_t row = gpu_thread() / GPU_FUSED_TILE; row < GPU_FUSED_TILE; row += GPU_BLOCK / GPU_FUSED_TILE) {
+        const bool is_inside = x.first + row < a.context && d < a.dim;
+        to[row * FUSED_PITCH + column] = is_inside ? x.head[(x.first + row) * x.ld + d] : 0.0f;
     }
 }
 
-// s[i][j] = dot(a's row ty + 16 i, b's row tx + 16 j).
-template <int R> GPU_DEVICE void fused_scores(float (&s)[R][2], const float *a, const float *b)
+// s[i][j] = dot(own row ty + 16 i, other row tx + 16 j).
+GPU_DEVICE void fused_scores(const gpu_fused &a, fused_shared &shared, const fused_rows &own, const fused_rows &other,
+                             float (&s)[4][4])
 {
-    const uint32_t ty = gpu_thread() / 16, tx = gpu_thread() % 16;
+    const float *rows = shared.a + fused_ty() * FUSED_PITCH;
+    const float *columns = shared.b + fused_tx() * FUSED_PITCH;
 #pragma unroll
-    for (int i = 0; i < R; i++) s[i][0] = s[i][1] = 0.0f;
-#pragma unroll 4
-    for (uint32_t d = 0; d < FUSED_DIM; d += 4) {
-        product_four va[R], vb[2];
+    for (uint32_t i = 0; i < 16; i++) s[i / 4][i % 4] = 0.0f;
+#pragma unroll 1
+    for (uint32_t half = 0; half * GPU_FUSED_TILE < a.dim; half++) {
+        const fused_fetched first = fused_fetch(a, own, half);
+        const fused_fetched second = fused_fetch(a, other, half);
+        gpu_barrier();
+        fused_put(a, own, half, first, shared.a);
+        fused_put(a, other, half, second, shared.b);
+        gpu_barrier();
+        const uint32_t left = a.dim - half * GPU_FUSED_TILE;
+#pragma unroll 1
+        for (uint32_t from = 0; from < (left < GPU_FUSED_TILE ? left : GPU_FUSED_TILE); from += 16) {
 #pragma unroll
-        for (int i = 0; i < R; i++) va[i] = *(const product_four *)(a + (ty + 16 * (uint32_t)i) * FUSED_ROW + d);
+            for (uint32_t d = 0; d < 16; d += 4) {
+                product_four x[4];
+                product_four y[4];
 #pragma unroll
-        for (int j = 0; j < 2; j++) vb[j] = *(const product_four *)(b + (tx + 16 * (uint32_t)j) * FUSED_ROW + d);
+                for (uint32_t i = 0; i < 4; i++) {
+                    x[i] = *(const product_four *)(rows + from + (16 * i * FUSED_PITCH + d));
+                    y[i] = *(const product_four *)(columns + from + (16 * i * FUSED_PITCH + d));
+                }
 #pragma unroll
-        for (int i = 0; i < R; i++) {
-#pragma unroll
-            for (int j = 0; j < 2; j++) {
-#pragma unroll
-                for (int e = 0; e < 4; e++) s[i][j] = gpu_fma(va[i].v[e], vb[j].v[e], s[i][j]);
+                for (uint32_t n = 0; n < 64; n++)
+                    s[n / 4 % 4][n % 4] = gpu_fma(x[n / 4 % 4].v[n / 16], y[n % 4].v[n / 16], s[n / 4 % 4][n % 4]);
             }
         }
     }
 }
 
-// out[i] += sum over kk of s[ty + 16 i][kk] * b[kk][4 tx ..].
-template <int R> GPU_DEVICE void fused_apply(float (&out)[R][4], const float *s, const float *b)
+// The sums of the own rows go on over the other rows x, with these weights.
+template <uint32_t HALVES>
+GPU_DEVICE void fused_sum(const gpu_fused &a, fused_shared &shared, const float (&weights)[4][4], const fused_rows &x,
+                          float (&sums)[HALVES][4][4])
 {
-    const uint32_t ty = gpu_thread() / 16, tx = gpu_thread() % 16;
-#pragma unroll 2
-    for (uint32_t k = 0; k < FUSED_KEYS; k += 4) {
-        product_four vs[R];
+    float *rows = shared.a + fused_ty() * FUSED_PITCH;
+    const float *columns = shared.b + fused_tx() * 4;
 #pragma unroll
-        for (int i = 0; i < R; i++) vs[i] = *(const product_four *)(s + (ty + 16 * (uint32_t)i) * FUSED_SCORE + k);
+    for (uint32_t half = 0; half < HALVES; half++) {
+        const fused_fetched fetched = fused_fetch(a, x, half);
+        gpu_barrier();
 #pragma unroll
-        for (int e = 0; e < 4; e++) {
-            const product_four vb = *(const product_four *)(b + (k + (uint32_t)e) * FUSED_ROW + 4 * tx);
+        for (uint32_t n = 0; n < 16; n++)
+            if (!half) rows[n / 4 * 16 * FUSED_PITCH + fused_tx() + n % 4 * 16] = weights[n / 4][n % 4];
+        fused_put(a, x, half, fetched, shared.b);
+        gpu_barrier();
+#pragma unroll 1
+        for (uint32_t from = 0; from < GPU_FUSED_TILE; from += 16) {
 #pragma unroll
-            for (int i = 0; i < R; i++) {
+            for (uint32_t k = 0; k < 16; k += 4) {
+                product_four w[4];
+                product_four y[4];
 #pragma unroll
-                for (int c = 0; c < 4; c++) out[i][c] = gpu_fma(vs[i].v[e], vb.v[c], out[i][c]);
+                for (uint32_t i = 0; i < 4; i++) {
+                    w[i] = *(const product_four *)(rows + from + (16 * i * FUSED_PITCH + k));
+                    y[i] = *(const product_four *)(columns + from * FUSED_PITCH + (k + i) * FUSED_PITCH);
+                }
+#pragma unroll
+                for (uint32_t n = 0; n < 64; n++) {
+                    float &sum = sums[half][n / 4 % 4][n % 4];
+                    sum = gpu_fma(w[n / 4 % 4].v[n / 16], y[n / 16].v[n % 4], sum);
+                }
             }
         }
     }
 }
 
-// out[r] += sum over the 32 queries i of s[i][ty + 16 r] * b[i][4 tx ..]: the same with s transposed.
-GPU_DEVICE void fused_apply_transposed(float (&out)[2][4], const float *s, const float *b)
+// Stores sums + 0 for the own rows from `first` on; `totals`, unless it is nullptr, has a divisor at FUSED_PITCH.
+template <uint32_t HALVES>
+GPU_DEVICE void fused_store(const gpu_fused &a, float *head, size_t ld, uint32_t first,
+                            const float (&sums)[HALVES][4][4], const float *totals)
 {
-    const uint32_t ty = gpu_thread() / 16, tx = gpu_thread() % 16;
-#pragma unroll 4
-    for (uint32_t i = 0; i < 32; i++) {
-        const product_four vb = *(const product_four *)(b + i * FUSED_ROW + 4 * tx);
 #pragma unroll
-        for (int r = 0; r < 2; r++) {
-            const float x = s[i * FUSED_SCORE + ty + 16 * (uint32_t)r];
-#pragma unroll
-            for (int c = 0; c < 4; c++) out[r][c] = gpu_fma(x, vb.v[c], out[r][c]);
-        }
+    for (uint32_t n = 0; n < HALVES * 16; n++) {
+        const uint32_t row = fused_ty() + n / 4 % 4 * 16;
+        const uint32_t d = n / 16 * GPU_FUSED_TILE + fused_tx() * 4 + n % 4;
+        const float sum = sums[n / 16][n / 4 % 4][n % 4] + 0.0f;
+        if (first + row < a.context && d < a.dim)
+            head[(first + row) * ld + d] = totals ? sum / totals[row * FUSED_PITCH] : sum;
     }
 }
 
-template <int R>
-GPU_DEVICE void fused_store(float *p, size_t ld, uint32_t first, const gpu_fused &a, const float (&out)[R][4])
+// ---- heads ----
+
+// Offsets of a head: in q and dq; in k, v, dk and dv; in y and dy; in lse and delta.
+struct fused_head {
+    size_t q, k, y, row;
+};
+
+// `head` counts the query heads of all sequences.
+GPU_DEVICE fused_head fused_head_of(const gpu_fused &a, uint32_t head)
 {
-    const uint32_t ty = gpu_thread() / 16, tx = gpu_thread() % 16;
+    const size_t first = (size_t)(head / a.heads) * a.context;
+    const uint32_t h = head % a.heads;
+    return {first * a.ldq + h * a.dim, first * a.ldk + h / a.group * a.dim, (first * a.heads + h) * a.dim,
+            (size_t)head * a.context};
+}
+
+GPU_DEVICE bool fused_sees(const gpu_fused &a, uint32_t query, uint32_t key)
+{
+    return query - key < a.window;  // which is at most the context
+}
+
+// The block's first query. Late queries have the most keys, so they start first.
+GPU_DEVICE uint32_t fused_first_query(const gpu_fused &a)
+{
+    return ((a.context - 1) / GPU_FUSED_TILE - gpu_block_y()) * GPU_FUSED_TILE;
+}
+
+GPU_DEVICE uint32_t fused_first_key(const gpu_fused &a, uint32_t query)
+{
+    return query >= a.window ? (query + 1 - a.window) / GPU_FUSED_TILE * GPU_FUSED_TILE : 0;
+}
+
+// ---- forward ----
+
+// The largest scaled score of each own row, or its head's sink.
+GPU_DEVICE void fused_maxima(const gpu_fused &a, fused_shared &shared, const fused_rows &q, const float *k,
+                             float (&most)[4])
+{
+    float *rows = shared.a + fused_ty() * FUSED_PITCH;
+    float s[4][4];
 #pragma unroll
-    for (int i = 0; i < R; i++) {
-        const uint32_t row = first + ty + 16 * (uint32_t)i;
+    for (uint32_t i = 0; i < 4; i++) most[i] = a.sinks ? a.sinks[gpu_block_x() % a.heads] : -__builtin_inff();
+    for (uint32_t key = fused_first_key(a, q.first); key <= q.first; key += GPU_FUSED_TILE) {
+        fused_scores(a, shared, q, {k, a.ldk, key}, s);
 #pragma unroll
-        for (uint32_t c = 0; c < 4; c++)
-            if (row < a.context && 4 * tx + c < a.dim) p[(size_t)row * ld + 4 * tx + c] = out[i][c];
+        for (uint32_t n = 0; n < 16; n++) {
+            const float score = s[n / 4][n % 4] * a.scale;
+            const bool is_seen = fused_sees(a, q.first + fused_ty() + n / 4 * 16, key + fused_tx() + n % 4 * 16);
+            if (is_seen && score > most[n / 4]) most[n / 4] = score;
+        }
+    }
+    gpu_barrier();
+#pragma unroll
+    for (uint32_t i = 0; i < 4; i++) rows[16 * i * FUSED_PITCH + fused_tx()] = most[i];
+    gpu_barrier();
+#pragma unroll 1
+    for (uint32_t tx = 0; tx < 16; tx++) {
+#pragma unroll
+        for (uint32_t i = 0; i < 4; i++)
+            if (rows[16 * i * FUSED_PITCH + tx] > most[i]) most[i] = rows[16 * i * FUSED_PITCH + tx];
     }
 }
 
-// Forward pass for 64 queries (y and lse), one tile of keys after another, with online softmax: a larger maximum
-// rescales the sums so far.
-GPU_KERNEL_SHARED void mycel_fused(gpu_fused a)
+// Ends the row reductions, stores `lse`, and leaves each own row's total at the row's start in shared.a. With a window,
+// the rule counts keys from its start. That only rotates the partial sums, and so keeps the tree's bits.
+GPU_DEVICE void fused_totals(const gpu_fused &a, fused_shared &shared, const float (&partials)[4][2],
+                             const float (&most)[4], uint32_t first, float *lse)
 {
-    enum { QUERIES = 64, R = QUERIES / 16 };
-    GPU_SHARED float q[QUERIES * FUSED_ROW], kv[FUSED_KEYS * FUSED_ROW], scores[QUERIES * FUSED_SCORE];
-    const uint32_t first = gpu_block_x() * QUERIES, ty = gpu_thread() / 16, tx = gpu_thread() % 16;
-    const fused_head at = fused_head_of(a, gpu_block_z(), gpu_block_y());
-    float out[R][4], largest[R], sum[R], s[R][2];
+    gpu_barrier();
 #pragma unroll
-    for (int i = 0; i < R; i++) {
-        largest[i] = FUSED_NONE;
-        sum[i] = out[i][0] = out[i][1] = out[i][2] = out[i][3] = 0.0f;
+    for (uint32_t i = 0; i < 4; i++) {
+        float *row = shared.a + (fused_ty() + 16 * i) * FUSED_PITCH;
+        row[fused_tx()] = partials[i][0] + partials[i][1];
+        if (!fused_tx()) row[16] = most[i];
     }
-    fused_load<QUERIES>(q, a.q + at.q, a.ldq, first, a.context, a.dim);
-    const uint32_t end = first + QUERIES < a.context ? first + QUERIES : a.context;
-    for (uint32_t key = 0; key < end; key += FUSED_KEYS) {
-        gpu_barrier();
-        fused_load<FUSED_KEYS>(kv, a.k + at.k, a.ldk, key, a.context, a.dim);
-        gpu_barrier();
-        fused_scores<R>(s, q, kv);
-#pragma unroll
-        for (int i = 0; i < R; i++) {
-            const uint32_t row = ty + 16 * (uint32_t)i;
-#pragma unroll
-            for (uint32_t j = 0; j < 2; j++) {
-                const uint32_t column = key + tx + 16 * j;
-                s[i][j] = column <= first + row && column < a.context ? s[i][j] * a.scale : FUSED_NONE;
-                scores[row * FUSED_SCORE + tx + 16 * j] = s[i][j];
-            }
-        }
-        gpu_barrier();
-        fused_load<FUSED_KEYS>(kv, a.v + at.k, a.ldk, key, a.context, a.dim);
-        float rescale[R];
-#pragma unroll
-        for (int i = 0; i < R; i++) {
-            float m = largest[i];
-            for (uint32_t k = 0; k < FUSED_KEYS; k++) {
-                const float x = scores[(ty + 16 * (uint32_t)i) * FUSED_SCORE + k];
-                m = x > m ? x : m;
-            }
-            rescale[i] = gpu_exp(largest[i] - m);
-            largest[i] = m;
-        }
-        gpu_barrier();
-#pragma unroll
-        for (int i = 0; i < R; i++) {
-#pragma unroll
-            for (uint32_t j = 0; j < 2; j++)
-                scores[(ty + 16 * (uint32_t)i) * FUSED_SCORE + tx + 16 * j] = gpu_exp(s[i][j] - largest[i]);
-#pragma unroll
-            for (int c = 0; c < 4; c++) out[i][c] *= rescale[i];
-            sum[i] *= rescale[i];
-        }
-        gpu_barrier();
-#pragma unroll
-        for (int i = 0; i < R; i++)
-            for (uint32_t k = 0; k < FUSED_KEYS; k++) sum[i] += scores[(ty + 16 * (uint32_t)i) * FUSED_SCORE + k];
-        fused_apply<R>(out, scores, kv);
+    gpu_barrier();
+    if (gpu_thread() < GPU_FUSED_TILE) {
+        float *row = shared.a + gpu_thread() * FUSED_PITCH;
+        for (uint32_t h = HIP_PARTIALS / 4; h; h /= 2)
+            for (uint32_t i = 0; i < h; i++) row[i] = row[i] + row[i + h];
+        if (a.sinks) row[0] = row[0] + gpu_exp(a.sinks[gpu_block_x() % a.heads] - row[16]);
+        if (first + gpu_thread() < a.context) lse[first + gpu_thread()] = row[16] + gpu_log(row[0]);
     }
-#pragma unroll
-    for (int i = 0; i < R; i++) {
-        const uint32_t row = first + ty + 16 * (uint32_t)i;
-        if (tx == 0 && row < a.context) a.lse[at.row + row] = largest[i] + gpu_log(sum[i]);
-#pragma unroll
-        for (int c = 0; c < 4; c++) out[i][c] /= sum[i];
-    }
-    fused_store<R>(a.y + at.y, a.ldy, first, a, out);
+    gpu_barrier();
 }
 
-// delta[i] = dot(dy_i, y_i), which is the sum over j of p_ij * g_ij.
+template <uint32_t HALVES> GPU_DEVICE void fused_forward(const gpu_fused &a, fused_shared &shared)
+{
+    const fused_head at = fused_head_of(a, gpu_block_x());
+    const fused_rows q = {a.q + at.q, a.ldq, fused_first_query(a)};
+    float most[4];
+    float s[4][4];
+    float partials[4][2] = {};
+    float sums[HALVES][4][4] = {};
+    fused_maxima(a, shared, q, a.k + at.k, most);
+    for (uint32_t key = fused_first_key(a, q.first); key <= q.first; key += GPU_FUSED_TILE) {
+        fused_scores(a, shared, q, {a.k + at.k, a.ldk, key}, s);
+#pragma unroll
+        for (uint32_t n = 0; n < 16; n++) {
+            const float e = gpu_exp(s[n / 4][n % 4] * a.scale - most[n / 4]);
+            s[n / 4][n % 4] = fused_sees(a, q.first + fused_ty() + n / 4 * 16, key + fused_tx() + n % 4 * 16) ? e : 0.0f;
+            partials[n / 4][n % 2] = partials[n / 4][n % 2] + s[n / 4][n % 4];
+        }
+        fused_sum(a, shared, s, {a.v + at.k, a.ldk, key}, sums);
+    }
+    fused_totals(a, shared, partials, most, q.first, a.lse + at.row);
+    fused_store(a, a.y + at.y, (size_t)a.heads * a.dim, q.first, sums, shared.a);
+}
+
+// ---- backward ----
+
+// delta = row-reduce(dy * y), for each row of `lse`.
 GPU_KERNEL void mycel_fused_delta(gpu_fused a)
 {
-    const uint32_t row = gpu_block_x() * GPU_BLOCK + gpu_thread();
-    if (row >= a.context) return;
-    const fused_head at = fused_head_of(a, gpu_block_z(), gpu_block_y());
-    const float *dy = a.dy + at.y + (size_t)row * a.ldy, *y = a.y + at.y + (size_t)row * a.ldy;
+    ROW_PLACE(p);
+    const uint32_t head = (uint32_t)(p.row / a.context);
+    const bool is_inside = head < a.batch * a.heads;
+    const fused_head at = fused_head_of(a, head);
+    const size_t from = at.y + (p.row - at.row) * a.heads * a.dim;
     float sum = 0.0f;
-    for (uint32_t d = 0; d < a.dim; d++) sum = gpu_fma(dy[d], y[d], sum);
-    a.delta[at.row + row] = sum;
+    for (uint32_t d = p.lane; is_inside && d < a.dim; d += HIP_PARTIALS) sum = gpu_fma(a.dy[from + d], a.y[from + d], sum);
+    sum = row_sum(p, sum);
+    if (is_inside && !p.lane) a.delta[p.row] = sum;
 }
 
-// p and ds of 32 queries from `first` and 32 keys from `key` on.
-GPU_DEVICE void fused_ds(const gpu_fused &a, size_t row0, uint32_t first, uint32_t key, const float *q, const float *k,
-                         const float *dy, const float *v, float *probs, float *ds)
+// Replaces scores by probabilities, and their gradients `g` by those of the scores. OWNS_KEYS: the rows are keys.
+template <bool OWNS_KEYS>
+GPU_DEVICE void fused_softmax_grad(const gpu_fused &a, size_t row, uint32_t queries, uint32_t keys, float (&s)[4][4],
+                                   float (&g)[4][4])
 {
-    const uint32_t ty = gpu_thread() / 16, tx = gpu_thread() % 16;
-    float s[2][2], g[2][2];
-    fused_scores<2>(s, q, k);
-    fused_scores<2>(g, dy, v);
 #pragma unroll
-    for (int i = 0; i < 2; i++) {
-        const uint32_t row = ty + 16 * (uint32_t)i, query = first + row;
+    for (uint32_t i = 0; i < 4; i++) {
+        const uint32_t query = queries + (OWNS_KEYS ? fused_tx() : fused_ty()) + 16 * i;
+        const size_t at = row + (query < a.context ? query : 0);
+        const float lse = a.lse[at];
+        const float delta = a.delta[at];
 #pragma unroll
-        for (uint32_t j = 0; j < 2; j++) {
-            const uint32_t column = key + tx + 16 * j, to = row * FUSED_SCORE + tx + 16 * j;
-            const bool seen = column <= query && query < a.context;
-            const float p = seen ? gpu_exp(s[i][j] * a.scale - a.lse[row0 + query]) : 0.0f;
-            probs[to] = p;
-            ds[to] = seen ? p * (g[i][j] - a.delta[row0 + query]) * a.scale : 0.0f;
+        for (uint32_t j = 0; j < 4; j++) {
+            const uint32_t key = keys + (OWNS_KEYS ? fused_ty() : fused_tx()) + 16 * j;
+            float &p = OWNS_KEYS ? s[j][i] : s[i][j];
+            float &d = OWNS_KEYS ? g[j][i] : g[i][j];
+            const float e = gpu_exp(p * a.scale - lse);
+            p = query < a.context && fused_sees(a, query, key) ? e : 0.0f;
+            d = (p * (d - delta)) * a.scale;
         }
     }
 }
 
-// dq of 32 queries.
-GPU_KERNEL_SHARED void mycel_fused_dq(gpu_fused a)
+template <uint32_t HALVES> GPU_DEVICE void fused_dq(const gpu_fused &a, fused_shared &shared)
 {
-    GPU_SHARED float q[32 * FUSED_ROW], dy[32 * FUSED_ROW], k[32 * FUSED_ROW], v[32 * FUSED_ROW];
-    GPU_SHARED float probs[32 * FUSED_SCORE], ds[32 * FUSED_SCORE];
-    const uint32_t first = gpu_block_x() * 32;
-    const fused_head at = fused_head_of(a, gpu_block_z(), gpu_block_y());
-    float out[2][4] = {};
-    fused_load<32>(q, a.q + at.q, a.ldq, first, a.context, a.dim);
-    fused_load<32>(dy, a.dy + at.y, a.ldy, first, a.context, a.dim);
-    const uint32_t end = first + 32 < a.context ? first + 32 : a.context;
-    for (uint32_t key = 0; key < end; key += FUSED_KEYS) {
-        gpu_barrier();
-        fused_load<32>(k, a.k + at.k, a.ldk, key, a.context, a.dim);
-        fused_load<32>(v, a.v + at.k, a.ldk, key, a.context, a.dim);
-        gpu_barrier();
-        fused_ds(a, at.row, first, key, q, k, dy, v, probs, ds);
-        gpu_barrier();
-        fused_apply<2>(out, ds, k);
+    const fused_head at = fused_head_of(a, gpu_block_x());
+    const uint32_t first = fused_first_query(a);
+    float s[4][4];
+    float g[4][4];
+    float dq[HALVES][4][4] = {};
+    for (uint32_t key = fused_first_key(a, first); key <= first; key += GPU_FUSED_TILE) {
+        const fused_rows k = {a.k + at.k, a.ldk, key};
+        fused_scores(a, shared, {a.q + at.q, a.ldq, first}, k, s);
+        fused_scores(a, shared, {a.dy + at.y, (size_t)a.heads * a.dim, first}, {a.v + at.k, a.ldk, key}, g);
+        fused_softmax_grad<false>(a, at.row, first, key, s, g);
+        fused_sum(a, shared, g, k, dq);
     }
-    fused_store<2>(a.dq + at.q, a.ldq, first, a, out);
+    fused_store(a, a.dq + at.q, a.ldq, first, dq, nullptr);
 }
 
-// dk and dv of 32 keys, over all query heads that share them.
-GPU_KERNEL_SHARED void mycel_fused_dkv(gpu_fused a)
+// Over all query heads that share these keys.
+template <uint32_t HALVES> GPU_DEVICE void fused_dkv(const gpu_fused &a, fused_shared &shared)
 {
-    GPU_SHARED float q[32 * FUSED_ROW], dy[32 * FUSED_ROW], k[32 * FUSED_ROW], v[32 * FUSED_ROW];
-    GPU_SHARED float probs[32 * FUSED_SCORE], ds[32 * FUSED_SCORE];
-    const uint32_t key = gpu_block_x() * FUSED_KEYS;
-    float dk[2][4] = {}, dv[2][4] = {};
-    const fused_head keys = fused_head_of(a, gpu_block_z(), gpu_block_y() * a.group);
-    fused_load<32>(k, a.k + keys.k, a.ldk, key, a.context, a.dim);
-    fused_load<32>(v, a.v + keys.k, a.ldk, key, a.context, a.dim);
+    const uint32_t key = gpu_block_y() * GPU_FUSED_TILE;
+    const uint32_t unseen = key + GPU_FUSED_TILE - 1 + a.window;
+    const size_t keys = fused_head_of(a, gpu_block_x() * a.group).k;
+    float s[4][4];
+    float g[4][4];
+    float dk[HALVES][4][4] = {};
+    float dv[HALVES][4][4] = {};
     for (uint32_t h = 0; h < a.group; h++) {
-        const fused_head at = fused_head_of(a, gpu_block_z(), gpu_block_y() * a.group + h);
-        for (uint32_t first = key; first < a.context; first += 32) {
-            gpu_barrier();
-            fused_load<32>(q, a.q + at.q, a.ldq, first, a.context, a.dim);
-            fused_load<32>(dy, a.dy + at.y, a.ldy, first, a.context, a.dim);
-            gpu_barrier();
-            fused_ds(a, at.row, first, key, q, k, dy, v, probs, ds);
-            gpu_barrier();
-            fused_apply_transposed(dv, probs, dy);
-            fused_apply_transposed(dk, ds, q);
+        const fused_head at = fused_head_of(a, gpu_block_x() * a.group + h);
+        for (uint32_t first = key; first < a.context && first < unseen; first += GPU_FUSED_TILE) {
+            const fused_rows q = {a.q + at.q, a.ldq, first};
+            const fused_rows dy = {a.dy + at.y, (size_t)a.heads * a.dim, first};
+            fused_scores(a, shared, {a.k + keys, a.ldk, key}, q, s);
+            fused_scores(a, shared, {a.v + keys, a.ldk, key}, dy, g);
+            fused_softmax_grad<true>(a, at.row, first, key, s, g);
+            fused_sum(a, shared, s, dy, dv);
+            fused_sum(a, shared, g, q, dk);
         }
     }
-    fused_store<2>(a.dk + keys.k, a.ldk, key, a, dk);
-    fused_store<2>(a.dv + keys.k, a.ldk, key, a, dv);
+    fused_store(a, a.dk + keys, a.ldk, key, dk, nullptr);
+    fused_store(a, a.dv + keys, a.ldk, key, dv, nullptr);
 }
 
-// Converts a matrix to contiguous bfloat16, rounded to nearest even. NaN stays NaN.
-GPU_KERNEL void mycel_to_bf16(gpu_to_bf16 a)
-{
-    const size_t at = ((size_t)gpu_block_x() * GPU_BLOCK + gpu_thread()) * 4, row = at / a.columns;
-    const uint32_t column = (uint32_t)(at % a.columns);
-    if (row >= a.rows) return;
-    const product_four x = *(const product_four *)(a.x + row * a.ld + column);
-    uint16_t to[4];
-#pragma unroll
-    for (int e = 0; e < 4; e++) {
-        const uint32_t bits = (uint32_t)gpu_bits(x.v[e]);
-        const bool nan = (bits & 0x7fffffff) > 0x7f800000;
-        to[e] = (uint16_t)(nan ? (bits >> 16) | 64 : (bits + 0x7fff + (bits >> 16 & 1)) >> 16);
+#define FUSED(KERNEL, name, part, HALVES) \
+    KERNEL void mycel_##name(gpu_fused a) \
+    {                                     \
+        GPU_SHARED fused_shared shared;   \
+        part<HALVES>(a, shared);          \
     }
-    *(uint64_t *)(a.y + at) = (uint64_t)to[0] | (uint64_t)to[1] << 16 | (uint64_t)to[2] << 32 | (uint64_t)to[3] << 48;
-}
+FUSED(GPU_KERNEL_SHARED, fused, fused_forward, 1)
+FUSED(GPU_KERNEL_SHARED, fused_dq, fused_dq, 1)
+FUSED(GPU_KERNEL_ROOMY, fused_dkv, fused_dkv, 1)
+FUSED(GPU_KERNEL_ROOMY, fused_wide, fused_forward, 2)
+FUSED(GPU_KERNEL_ROOMY, fused_wide_dq, fused_dq, 2)
+FUSED(GPU_KERNEL_ROOMY, fused_wide_dkv, fused_dkv, 2)
+#undef FUSED
 
 #endif

@@ -7,6 +7,7 @@
 #include "llm/hip/gpu/kernels/weights.h"
 #include "llm/hip/gpu/kernels/answer.h"
 #include "llm/hip/gpu/kernels/tiles.h"
+#include "llm/hip/gpu/kernels/int8_product.h"
 #include "llm/hip/gpu/kernels/transpose.h"
 #include "llm/hip/gpu/kernels/attend.h"
 #include "llm/hip/gpu/kernels/experts.h"

@@ -1,4 +1,4 @@
-// Integer multipliers of the tiled product (tiles.h): each vendor's matrix units, and dot products of four bytes for
+// Integer multipliers of tiles.h and int8_product.h: each vendor's matrix units, and dot products of four bytes for
 // GPUs without them. All have one interface, and all sums are exact, so the choice changes no bit.
 //
 // `multiply` is one wave's product of 16 rows of activations with WIDTH rows of the matrix, over a block of 32 columns
@@ -55,17 +55,23 @@ struct unit_mma {
     GPU_DEVICE uint32_t row(uint32_t lane) { return x_row(lane); }
     GPU_DEVICE uint32_t out(uint32_t lane) { return lane % 4 * 2; }
 
+    GPU_DEVICE void instruction(const uint32_t *x, const uint32_t *w, int32_t *sums)
+    {
+        __asm__ volatile("mma.sync.aligned.m16n8k32.row.col.s32.s8.s8.s32 "
+                         "{%0, %1, %2, %3}, {%4, %5, %6, %7}, {%8, %9}, {%0, %1, %2, %3};"
+                         : "+r"(sums[0]), "+r"(sums[1]), "+r"(sums[2]), "+r"(sums[3])
+                         : "r"(x[0]), "r"(x[1]), "r"(x[2]), "r"(x[3]), "r"(w[0]), "r"(w[1]));
+    }
+
     template <uint32_t FROM, uint32_t TO>
     GPU_DEVICE void multiply(const unit_operand<RUN> *x, const unit_operand<RUN> &w, int32_t *sums)
     {
         // 0, but not to the assembler: it would copy the loaded words into the instruction's order for each product.
         const uint32_t zero = gpu_block_z();
-        __asm__ volatile("mma.sync.aligned.m16n8k32.row.col.s32.s8.s8.s32 "
-                         "{%0, %1, %2, %3}, {%4, %5, %6, %7}, {%8, %9}, {%0, %1, %2, %3};"
-                         : "+r"(sums[0]), "+r"(sums[1]), "+r"(sums[2]), "+r"(sums[3])
-                         : "r"(x[0].halves[0][0] ^ zero), "r"(x[1].halves[0][0] ^ zero), "r"(x[0].halves[1][0] ^ zero),
-                           "r"(x[1].halves[1][0] ^ zero), "r"(FROM == 0 ? w.halves[0][0] : 0),
-                           "r"(TO == 2 ? w.halves[1][0] : 0));
+        const uint32_t rows[] = {x[0].halves[0][0] ^ zero, x[1].halves[0][0] ^ zero, x[0].halves[1][0] ^ zero,
+                                 x[1].halves[1][0] ^ zero};
+        const uint32_t halves[] = {FROM == 0 ? w.halves[0][0] : 0, TO == 2 ? w.halves[1][0] : 0};
+        instruction(rows, halves, sums);
     }
 };
 #else

@@ -257,4 +257,21 @@ PRODUCT(product_small, 64, 4, 16, true, true)
 PRODUCT(product_any, 64, 4, 16, false, true)
 #undef PRODUCT
 
+// Converts a matrix to contiguous bfloat16, rounded to nearest even. NaN stays NaN.
+GPU_KERNEL void mycel_to_bf16(gpu_to_bf16 a)
+{
+    const size_t at = ((size_t)gpu_block_x() * GPU_BLOCK + gpu_thread()) * 4, row = at / a.columns;
+    const uint32_t column = (uint32_t)(at % a.columns);
+    if (row >= a.rows) return;
+    const product_four x = *(const product_four *)(a.x + row * a.ld + column);
+    uint16_t to[4];
+#pragma unroll
+    for (int e = 0; e < 4; e++) {
+        const uint32_t bits = (uint32_t)gpu_bits(x.v[e]);
+        const bool nan = (bits & 0x7fffffff) > 0x7f800000;
+        to[e] = (uint16_t)(nan ? (bits >> 16) | 64 : (bits + 0x7fff + (bits >> 16 & 1)) >> 16);
+    }
+    *(uint64_t *)(a.y + at) = (uint64_t)to[0] | (uint64_t)to[1] << 16 | (uint64_t)to[2] << 32 | (uint64_t)to[3] << 48;
+}
+
 #endif

@@ -7,6 +7,7 @@
 #include "llm/hip/gpu/kernels/target.h"
 
 #define ROWS_A_BLOCK (GPU_BLOCK / HIP_PARTIALS)
+#define ROWS_IN_FLIGHT 16
 
 struct row_place {
     size_t row;
@@ -136,7 +137,20 @@ GPU_KERNEL void mycel_norm_weight(gpu_norm_weight a)
     const size_t each = (size_t)HIP_CHUNK * a.heads, all = (size_t)a.rows * a.heads;
     const size_t from = chunk * each, to = from + each < all ? from + each : all;
     float acc = 0.0f;
-    for (size_t i = from; i < to; i++) {
+    size_t i = from;
+    // The sum has a fixed order, but its loads needn't wait for each other.
+    for (; a.heads == 1 && i + ROWS_IN_FLIGHT <= to; i += ROWS_IN_FLIGHT) {
+        float dy[ROWS_IN_FLIGHT];
+        float x[ROWS_IN_FLIGHT];
+#pragma unroll
+        for (uint32_t r = 0; r < ROWS_IN_FLIGHT; r++) {
+            dy[r] = a.dy[(i + r) * a.ld + j];
+            x[r] = a.x[(i + r) * a.ld + j] * a.rstd[i + r];
+        }
+#pragma unroll
+        for (uint32_t r = 0; r < ROWS_IN_FLIGHT; r++) acc = gpu_fma(dy[r], x[r], acc);
+    }
+    for (; i < to; i++) {
         const size_t at = norm_row(i, a.heads, a.ld, a.width) + j;
         acc = gpu_fma(a.dy[at], a.x[at] * a.rstd[i], acc);
     }

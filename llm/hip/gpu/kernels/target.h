@@ -13,6 +13,7 @@
 // GPU_KERNEL_TWICE limits registers so that two blocks fit a multiprocessor. GPU_KERNEL_SHARED: shared memory limits
 // the number of blocks. GPU_KERNEL_ROOMY: the compiler must not spill registers to fit more blocks.
 #define GPU_DEVICE static inline __attribute__((device, always_inline))
+#define GPU_MEMBER inline __attribute__((device, always_inline))
 #define GPU_SHARED __attribute__((shared, aligned(16)))
 #define GPU_TABLE  __attribute__((constant)) static const
 #if defined(__HIP__)

@@ -110,7 +110,7 @@ static void one_shape(struct hip_stream *stream, const struct shape *s)
         for (size_t h = 0; h < s->heads; h++) naive_forward(&e, scale, b, h);
     }
     struct hip_attention a = {r.q,        r.k,      r.v,         r.ldq,       r.ldk, r.probs, r.y,      s->batch,
-                              s->context, s->heads, s->kv_heads, s->head_dim, scale, r.sinks, s->window};
+                              s->context, s->heads, s->kv_heads, s->head_dim, scale, r.sinks, s->window, NULL};
     hip_attention(stream, &a);
     naive_same("probs", e.probs, r.probs, r.np);
     naive_same("y", e.y, r.y, r.rows * r.ldy);
@@ -119,7 +119,7 @@ static void one_shape(struct hip_stream *stream, const struct shape *s)
     }
     struct hip_attention_grad g = {r.dy,        r.q,   r.k,   r.v,      r.probs,    r.dq,     r.dk,
                                    r.dv,        r.ldq, r.ldk, s->batch, s->context, s->heads, s->kv_heads,
-                                   s->head_dim, scale, NULL,  r.sinks,  s->window};
+                                   s->head_dim, scale, NULL,  r.sinks,  s->window, NULL};
     hip_attention_grad(stream, &g);
     naive_same("ds", e.probs, r.probs, r.np);
     naive_same("dq", e.dq, r.dq, r.rows * r.ldq);

@@ -430,12 +430,12 @@ static void every_kind_on(const char *gpu, struct model_config c)
 {
     struct frozen f;
     frozen_open(&f);
-    same_bits_on(gpu, (struct model_plan){512, KEEPS_PRODUCTS}, &c, &f);
+    same_bits_on(gpu, (struct model_plan){512, KEEPS_PRODUCTS, false}, &c, &f);
     c.adapter.first_frozen = true;
-    same_bits_on(gpu, (struct model_plan){4096, KEEPS_INPUT}, &c, &f);
+    same_bits_on(gpu, (struct model_plan){4096, KEEPS_INPUT, false}, &c, &f);
     frozen_close(&f);
     c.adapter = (struct adapter){0};
-    same_bits_on(gpu, (struct model_plan){8192, KEEPS_ALL}, &c, NULL);
+    same_bits_on(gpu, (struct model_plan){8192, KEEPS_ALL, false}, &c, NULL);
 }
 
 static void gpus_give_the_cpus_bits(void **state)
@@ -460,7 +460,7 @@ static void gpus_give_the_cpus_bits(void **state)
     struct frozen f;
     frozen_open(&f);
     frozen_more(&f);
-    same_bits_on("nvidia", (struct model_plan){512, KEEPS_PRODUCTS}, &more, &f);
+    same_bits_on("nvidia", (struct model_plan){512, KEEPS_PRODUCTS, false}, &more, &f);
     frozen_close(&f);
     if (!getenv("MYCEL_FULL")) return;
     c.context = 128;

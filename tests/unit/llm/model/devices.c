@@ -81,7 +81,7 @@ static enum core_err train(struct fixture *f, const char *name)
     char why[CONFIG_WHY_SIZE];
     enum core_err err = hip_device_open(name, NULL, &device);
     if (err) return err;
-    err = trainer_open(&trainer, device, &config, NULL, 0, why);
+    err = trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 0, why);
     if (!err) err = trainer_train(trainer, &f->task, &f->state, f->update, NULL, &f->result);
     trainer_close(trainer);
     hip_device_close(device);
@@ -127,16 +127,16 @@ static void memory_that_runs_out_is_said(void **state)
     char why[CONFIG_WHY_SIZE];
     const struct core_hash before = inner_state_hash(&f->state);
     *control = fresh;
-    const uint64_t needed = trainer_memory(&config);
+    const uint64_t needed = trainer_memory(&config, HIP_PROFILE_REPRO_FP32);
     control->memory = needed / 2;
     assert_int_equal(hip_device_open("nvidia", NULL, &device), CORE_ERR_OK);
-    assert_int_equal(trainer_open(&trainer, device, &config, NULL, 0, why), CORE_ERR_NO_MEMORY);
+    assert_int_equal(trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 0, why), CORE_ERR_NO_MEMORY);
     assert_non_null(strstr(why, "MiB on Emulated device 0"));
     hip_device_close(device);
     // Room for the trainer, but not for what a step takes besides.
     control->memory = control->live + needed + (1 << 20);
     assert_int_equal(hip_device_open("nvidia", NULL, &device), CORE_ERR_OK);
-    assert_int_equal(trainer_open(&trainer, device, &config, NULL, 0, why), CORE_ERR_OK);
+    assert_int_equal(trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 0, why), CORE_ERR_OK);
     void *taken;
     assert_int_equal(hip_alloc(device, control->memory - control->live - 4096, &taken), CORE_ERR_OK);
     assert_int_equal(trainer_train(trainer, &f->task, &f->state, f->update, NULL, &f->result), CORE_ERR_NO_MEMORY);
@@ -184,7 +184,7 @@ static void fast_bf16_learns_what_repro_fp32_learns(void **state)
         f->hyper.warmup_steps = 2;
         f->task.steps = f->task.total_steps = 60;
         assert_int_equal(hip_device_open("nvidia", NULL, &device), CORE_ERR_OK);
-        assert_int_equal(trainer_open(&trainer, device, &config, NULL, 0, why), CORE_ERR_OK);
+        assert_int_equal(trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 0, why), CORE_ERR_OK);
         trainer_set_profile(trainer, profile);
         assert_int_equal(trainer_train_local(trainer, &f->task, &f->state, f->params, &f->result), CORE_ERR_OK);
         assert_int_equal(trainer_evaluate(trainer, f->params, &f->data, 4, NULL, NULL, held_out + profile),

@@ -90,7 +90,7 @@ static void walk_on(const char *name, enum hip_isa isa, uint32_t threads, uint32
     compress_first_exponents(tensors_count(&config), &w.hyper, ROUNDS * STEPS, w.exponents);
     assert_int_equal(hip_device_open(name, &(struct hip_options){.threads = threads, .isa = isa}, &device),
                      CORE_ERR_OK);
-    assert_int_equal(trainer_open(&w.trainer, device, &config, NULL, 0, why), CORE_ERR_OK);
+    assert_int_equal(trainer_open(&w.trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 0, why), CORE_ERR_OK);
     assert_int_equal(inner_state_open(&w.state, &config), CORE_ERR_OK);
     for (uint32_t i = 0; i < rounds; i++) one_round(&w, &data, i + 1, lines[i]);
     inner_state_close(&w.state);

@@ -55,7 +55,7 @@ static struct learned learn(const struct family_case *f, const struct model_conf
     assert_int_equal(hip_device_open(way.device, &(struct hip_options){.threads = way.threads}, &device), CORE_ERR_OK);
     assert_int_equal(hip_stream_open(device, &stream), CORE_ERR_OK);
     assert_int_equal(
-        model_open(&model, device, stream, c, model_base_weights(f->base), (struct model_plan){512, way.keeps}),
+        model_open(&model, device, stream, c, model_base_weights(f->base), (struct model_plan){512, way.keeps, false}),
         CORE_ERR_OK);
     assert_int_equal(hip_alloc(device, bytes, &own), CORE_ERR_OK);
     assert_int_equal(hip_alloc(device, bytes, &grads), CORE_ERR_OK);

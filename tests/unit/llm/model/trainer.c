@@ -50,7 +50,7 @@ static struct fixture *fixture_open(uint32_t threads, enum hip_isa isa)
     tensors_init(&f->config, 5, f->params);
     compress_first_exponents(tensors_count(&f->config), &f->hyper, 30, f->exponents);
     assert_int_equal(hip_device_open("cpu", &(struct hip_options){.threads = threads, .isa = isa}, &f->device), 0);
-    assert_int_equal(trainer_open(&f->trainer, f->device, &f->config, NULL, 0, why), 0);
+    assert_int_equal(trainer_open(&f->trainer, f->device, &f->config, NULL, HIP_PROFILE_REPRO_FP32, 0, why), 0);
     assert_int_equal(inner_state_open(&f->state, &f->config), 0);
     f->task = (struct train_task){.params = f->params,
                                   .data = &f->data,
@@ -96,7 +96,7 @@ static void steps_follow_adamw(void **state)
     f->hyper.clip = 0.5f;  // below this model's first norms, so that it acts
     assert_int_equal(hip_stream_open(f->device, &stream), 0);
     assert_int_equal(
-        model_open(&model, f->device, stream, &f->config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL}), 0);
+        model_open(&model, f->device, stream, &f->config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL, false}), 0);
     assert_int_equal(hip_alloc(f->device, n * sizeof(float), &device_params), 0);
     assert_int_equal(hip_alloc(f->device, n * sizeof(float), &device_grads), 0);
     for (uint64_t i = 0; i < n; i++) p[i] = (double)f->params[i];
@@ -314,7 +314,7 @@ static void an_evaluation_is_the_mean_over_its_windows(void **state)
     float losses[12];
     assert_int_equal(hip_stream_open(f->device, &stream), 0);
     assert_int_equal(
-        model_open(&model, f->device, stream, &f->config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL}), 0);
+        model_open(&model, f->device, stream, &f->config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL, false}), 0);
     assert_int_equal(hip_alloc(f->device, f->elements * sizeof(float), &device_params), 0);
     hip_upload(stream, device_params, f->params, f->elements * sizeof(float));
     // 200 bytes are held out: 16 windows of 12.
@@ -377,7 +377,7 @@ static void a_model_too_large_is_refused_with_numbers(void **state)
     struct model_config config = *config_preset("baby");
     char why[CONFIG_WHY_SIZE] = "";
     assert_int_equal(hip_device_open("cpu", NULL, &device), 0);
-    assert_int_equal(trainer_open(&trainer, device, &config, NULL, 1 << 20, why), CORE_ERR_NO_MEMORY);
+    assert_int_equal(trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 1 << 20, why), CORE_ERR_NO_MEMORY);
     assert_non_null(strstr(why, "model baby"));
     assert_non_null(strstr(why, "there are 1 MiB"));
     config.width = 8192;
@@ -386,9 +386,9 @@ static void a_model_too_large_is_refused_with_numbers(void **state)
     config.layers = 64;
     config.context = 4096;
     config.batch = 1024;
-    assert_int_equal(trainer_open(&trainer, device, &config, NULL, 0, why), CORE_ERR_NO_MEMORY);
+    assert_int_equal(trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 0, why), CORE_ERR_NO_MEMORY);
     config.heads = 3;
-    assert_int_equal(trainer_open(&trainer, device, &config, NULL, 0, why), CORE_ERR_USAGE);
+    assert_int_equal(trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 0, why), CORE_ERR_USAGE);
     hip_device_close(device);
 }
 

@@ -54,7 +54,7 @@ static struct trainer *open_trainer(uint32_t batch, uint64_t limit)
     char why[CONFIG_WHY_SIZE];
     struct model_config config = tiny;
     config.batch = batch;
-    assert_int_equal(trainer_open(&trainer, device, &config, NULL, limit, why), CORE_ERR_OK);
+    assert_int_equal(trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, limit, why), CORE_ERR_OK);
     return trainer;
 }
 
@@ -85,7 +85,7 @@ static void steps_have_as_many_windows_as_asked(void **state)
 // What can't be had leaves the trainer as it was.
 static void steps_too_wide_are_refused(void **state)
 {
-    struct trainer *trainer = open_trainer(3, 2 * trainer_memory(&tiny));
+    struct trainer *trainer = open_trainer(3, 2 * trainer_memory(&tiny, HIP_PROFILE_REPRO_FP32));
     struct train_result result;
     task.windows = 4096;
     assert_int_equal(trainer_train(trainer, &task, NULL, updates[0], NULL, &result), CORE_ERR_NO_MEMORY);

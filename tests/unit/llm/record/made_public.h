@@ -204,7 +204,7 @@ static inline struct made *made_open(const char *name, uint32_t rounds)
     m->record.signer = m->signer.id;
     made_describe(m, name, rounds);
     made_ok(hip_device_open("cpu", &(struct hip_options){.threads = 1}, &m->device));
-    made_ok(trainer_open(&m->trainer, m->device, &tiny, NULL, 0, why));
+    made_ok(trainer_open(&m->trainer, m->device, &tiny, NULL, HIP_PROFILE_REPRO_FP32, 0, why));
     trainer_set_profile(m->trainer, HIP_PROFILE_REPRO_FP32);
     return m;
 }

@@ -67,7 +67,7 @@ static void without_memory_only_the_subspace_goes(void **state)
     const struct dataset data = windows(&s, GENERAL + 1);
     lesson_retention_settle(&s, &data, (struct lesson_given){0}, UINT64_MAX);
     assert_true(spec_retention(&s)->directions > 0);
-    lesson_retention_settle(&s, &data, (struct lesson_given){0}, trainer_memory(spec_model(&s)));
+    lesson_retention_settle(&s, &data, (struct lesson_given){0}, trainer_memory(spec_model(&s), spec_profile(&s)));
     assert_true(spec_retention(&s)->general == GENERAL && spec_retention(&s)->directions == 0);
     assert_true(retention_sound(spec_retention(&s), spec_model(&s)));
 }

@@ -83,7 +83,7 @@ static void a_whole_model_takes_at_most_30_bytes_a_parameter(void **state)
     c.batch = 1;
     c.tied = true;
     assert_int_equal(tensors_parameters(&c), 134515008);
-    assert_in_range(work_whole_memory(&c) / tensors_parameters(&c), 16, 29);
+    assert_in_range(work_whole_memory(&c, HIP_PROFILE_REPRO_FP32) / tensors_parameters(&c), 16, 29);
 }
 
 static void held_out_windows_follow_the_time_unless_they_are_given(void **state)
