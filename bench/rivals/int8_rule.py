@@ -42,6 +42,7 @@ class Rule:
 
     block: int = 128  # values with one scale; 0: no rounding
     rotated: bool = True
+    paired: bool = True  # the sum of two neighbours of the right operand has 8 bits, too
     head: str = "int8"  # or "fp32", or "apart": the target's entry of the logits' gradient stays in fp32
     attention: bool = False  # in integers, too
 
@@ -57,23 +58,28 @@ RULES = {
     "int8": Rule(),
     "blocks-of-32": Rule(block=32),
     "unrotated": Rule(rotated=False),
+    "unpaired": Rule(paired=False),
     "head-in-fp32": Rule(head="fp32"),
     "target-apart": Rule(head="apart"),
     "integer-attention": Rule(attention=True),
 }
 
 
-def quantised(x: Tensor, block: int, *, rotated: bool) -> tuple[Tensor, Tensor]:
+def quantised(x: Tensor, block: int, *, rotated: bool, paired: bool = False) -> tuple[Tensor, Tensor]:
     """Returns integers and their scales, for blocks along the last axis."""
     x = functional.pad(x, (0, -x.shape[-1] % block))
     blocks = (x.reshape(-1, 32) @ HADAMARD if rotated else x).reshape(*x.shape[:-1], -1, block)
-    scales = torch.linalg.vector_norm(blocks, math.inf, -1, keepdim=True).clamp_min(1e-30) / 127
+    most = blocks.abs().amax(-1, keepdim=True)
+    if paired:
+        most = most.maximum((blocks[..., ::2] + blocks[..., 1::2]).abs_().amax(-1, keepdim=True))
+    scales = most.clamp_min(1e-30) / 127
     return (blocks / scales).round_(), scales
 
 
-def product(a: Tensor, b: Tensor, block: int, *, rotated: bool) -> Tensor:
+def product(a: Tensor, b: Tensor, rule: Rule) -> Tensor:
     """Returns a b^T with rounded operands."""
-    left, right = (torch.mul(*quantised(x, block, rotated=rotated)).flatten(-2) for x in (a, b))
+    left = torch.mul(*quantised(a, rule.block, rotated=rule.rotated)).flatten(-2)
+    right = torch.mul(*quantised(b, rule.block, rotated=rule.rotated, paired=rule.paired)).flatten(-2)
     return left @ right.mT
 
 
@@ -86,7 +92,7 @@ class Product(torch.autograd.Function):
         context.save_for_backward(x, w)
         context.rule, context.kind = rule, kind
         if kind != "values":
-            return product(x, w, rule.block, rotated=rule.rotated)
+            return product(x, w, rule)
         values, scales = quantised(w.mT, w.shape[-2], rotated=False)
         weights = torch.mul(*quantised(x * scales.flatten(-2).mT, rule.block, rotated=False)).flatten(-2)
         return weights[..., : x.shape[-1]] @ values.flatten(-2)
@@ -96,8 +102,8 @@ class Product(torch.autograd.Function):
         """The target's entry is the only negative one of its row."""
         (x, w), rule = context.saved_tensors, context.rule
         rest = dy.clamp_min(0) if context.kind == "apart" else dy
-        dx = product(rest, w.mT, rule.block, rotated=rule.rotated)
-        dw = product(rest.mT, x.mT, rule.block, rotated=rule.rotated)
+        dx = product(rest, w.mT, rule)
+        dw = product(rest.mT, x.mT, rule)
         if context.kind == "apart":
             return dx + (dy - rest) @ w, dw + (dy - rest).mT @ x, None, None
         return dx, dw, None, None
