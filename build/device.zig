@@ -4,7 +4,7 @@ const layers = @import("layers.zig");
 const sources = @import("sources.zig");
 
 /// Unit tests of llm/ that run there too, each with its main under another name.
-const borrowed = [_][]const u8{ "hip/gemm", "hip/attention", "hip/elements", "hip/rows", "hip/frozen", "hip/answer", "hip/recurrence", "hip/fast", "hip/tokens", "model/written", "model/answer", "model/golden", "model/adapter" };
+const borrowed = [_][]const u8{ "hip/gemm", "hip/attention", "hip/elements", "hip/rows", "hip/frozen", "hip/int8", "hip/answer", "hip/recurrence", "hip/fast", "hip/tokens", "model/written", "model/answer", "model/golden", "model/int8", "model/adapter" };
 
 pub fn addSources(b: *std.Build, root: *std.Build.Module) void {
     root.addIncludePath(b.path("tests"));

@@ -6,12 +6,15 @@
 
 #include <stdint.h>
 
-// Cephes' expf polynomial (S. L. Moshier) over fma.
-POLYNOMIAL float polynomial_exp(float x)
+POLYNOMIAL float polynomial_exp_clamp(float x)
 {
     x = -104.0f > x ? -104.0f : x;
-    x = 89.0f < x ? 89.0f : x;
-    if (x != x) return x;
+    return 89.0f < x ? 89.0f : x;
+}
+
+// Cephes' expf polynomial (S. L. Moshier) over fma.
+POLYNOMIAL float polynomial_exp_clamped(float x)
+{
     const float magic = 12582912.0f;
     float t = POLYNOMIAL_FMA(x, 1.44269504088896341f, magic);
     float n = t - magic;
@@ -26,6 +29,12 @@ POLYNOMIAL float polynomial_exp(float x)
     p = POLYNOMIAL_FMA(p, r * r, r) + 1.0f;
     int32_t k = POLYNOMIAL_BITS(t) - 0x4b400000, low = k >> 1;
     return p * POLYNOMIAL_FLOAT((low + 127) << 23) * POLYNOMIAL_FLOAT((k - low + 127) << 23);
+}
+
+POLYNOMIAL float polynomial_exp(float x)
+{
+    x = polynomial_exp_clamp(x);
+    return x != x ? x : polynomial_exp_clamped(x);
 }
 
 // Cephes' logf polynomial over fma, for x > 0, infinity and NaN: x = m * 2^e with m in [sqrt(1/2), sqrt(2)).

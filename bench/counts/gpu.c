@@ -6,7 +6,9 @@
 #include "core/check.h"
 #include "fake/fake.h"
 #include "hip/check_log.h"
+#include "llm/hip/gpu/gpu_args.h"
 #include "llm/model/answer/answer.h"
+#include "llm/model/model.h"
 #include "llm/model/synthetic.h"
 #include "llm/model/views.h"
 #include "llm/model/weights_copy.h"
@@ -106,6 +108,43 @@ static void products(const char *what, enum hip_profile profile, bool back, bool
     hip_stream_close(s);
 }
 
+// ---- a training step in repro-int8 ----
+
+// One layer of the model of 100M. The multiply-adds are those of its matrices: three for each weight and token.
+static void training_step(const char *what, double most)
+{
+    struct model_config c = synthetic_100m();
+    struct hip_stream *s;
+    struct model model;
+    void *vectors;
+    c.layers = 1;
+    const size_t rows = (size_t)c.batch * c.context;
+    const double each = 3 * (double)tensors_parameters(&c) * (double)rows;
+    float *losses = calloc(2 * rows, sizeof *losses);  // the tokens lie behind them
+    must(losses ? hip_stream_open(device, &s) : CORE_ERR_NO_MEMORY);
+    hip_stream_profile(s, HIP_PROFILE_REPRO_INT8);
+    must(hip_alloc(device, 2 * tensors_elements(&c) * sizeof(float), &vectors));
+    must(model_open(&model, device, s, &c, NULL, (struct model_plan){MODEL_PASS_ROWS_GPU, KEEPS_ALL, true}));
+    // A check at first use must see all its blocks.
+    const struct hip_int8 tile = {vectors, 1, 1, true};
+    control->sample = false;
+    hip_int8_gemm(s, &(struct hip_int8_gemm){tile, tile, NULL, model.dx, 1});
+    must(hip_stream_wait(s));
+    control->sample = true;
+    begin();
+    must(model_gradient(&model, vectors, (uint8_t *)(losses + rows), c.batch, (float *)vectors + tensors_elements(&c),
+                        losses));
+    (void)total(what, each);
+    const struct fake_kernel *k = control->kernels;
+    const uint64_t products = k[GPU_int8_matrix].instructions + k[GPU_int8_dots].instructions;
+    figure((double)products / each, "instructions of the products for each multiply-add", most);
+    figure((double)k[GPU_int8_round].instructions / each, "instructions of rounding for each multiply-add", 0);
+    model_close(&model);
+    hip_free(device, vectors);
+    hip_stream_close(s);
+    free(losses);
+}
+
 // ---- passes of an answer, with all their kernels ----
 
 static void pass(struct answer_reader *reader, struct answer *a, uint32_t count)
@@ -169,12 +208,14 @@ int main(int argc, char **argv)
     open_device(&m, false);
     products("lesson-q8 forward, before `hw --test` has passed", HIP_PROFILE_LESSON_Q8, false, true);
     products("lesson-q8 backward, before `hw --test` has passed", HIP_PROFILE_LESSON_Q8, true, true);
+    training_step("a step of repro-int8, before `hw --test` has passed", 0.4);
     close_device();
     open_device(&m, true);
     products("lesson-q8 forward", HIP_PROFILE_LESSON_Q8, false, true);
     products("lesson-q8 backward", HIP_PROFILE_LESSON_Q8, true, true);
     products("the products of a prompt of 512 tokens", HIP_PROFILE_ANSWER_Q8, false, true);
     passes();
+    training_step("a step of repro-int8", 0.1);
     close_device();
     synthetic_close(&m);
     return above;

@@ -79,6 +79,40 @@ static void products(struct compare_scene *s)
     if (s->size == HIP_COMPARE_LARGE) product(s, 2304, 2048, 1024, true, false);
 }
 
+// ---- products of profile repro-int8 ----
+
+static struct hip_int8 operand(struct compare_scene *s, uint32_t lines, uint32_t length, bool right)
+{
+    return (struct hip_int8){zeros(s, hip_int8_size(lines, length)), lines, length, right};
+}
+
+// Each type of source is the left operand along its rows, and the right one along its columns.
+static void int8_products(struct compare_scene *s)
+{
+    enum { TYPES = HIP_SOURCE_SWIGLU_GRAD + 1 };
+    const uint32_t rows = sized(s, 19, 131, 2100);
+    const uint32_t columns = sized(s, 134, 300, 2560);
+    const uint32_t n = sized(s, 6, 37, 770);
+    const float *x = floats(s, 2 * (size_t)rows * columns);
+    const float *w = floats(s, (size_t)n * (rows + columns));
+    float *y = floats(s, (size_t)TYPES * rows * n);
+    float *dw = floats(s, (size_t)n * columns);
+    s->compared = s->used;
+    const struct hip_int8 matrix = operand(s, n, columns, true);
+    const struct hip_int8 gradient = operand(s, n, rows, false);
+    const struct hip_int8 along_rows = operand(s, rows, columns, false);
+    const struct hip_int8 along_columns = operand(s, columns, rows, true);
+    LAUNCH(s, int8_round, .source = {.x = w, .ld = columns, .rows = n, .columns = columns}, .rows = matrix);
+    LAUNCH(s, int8_round, .source = {.x = w, .ld = n, .rows = rows, .columns = n}, .columns = gradient);
+    for (uint32_t type = 0; type < TYPES; type++) {
+        const struct hip_source source = {x, 2 * (size_t)columns, rows, columns, type, w, x, x + 1};
+        LAUNCH(s, int8_round, source, along_rows, along_columns);
+        LAUNCH(s, int8_gemm, along_rows, matrix, NULL, y + (size_t)type * rows * n, n);
+        if (s->size != HIP_COMPARE_SHORT || type == TYPES - 1)
+            LAUNCH(s, int8_gemm, gradient, along_columns, dw, dw, columns);
+    }
+}
+
 // ---- rows ----
 
 enum { HEADS = 2 };
@@ -212,6 +246,29 @@ static void attention_back(struct compare_scene *s)
     attention_of(s, true);
 }
 
+// Narrow and wide heads have their own kernels on a GPU.
+static void fused_attention(struct compare_scene *s)
+{
+    const uint32_t context = sized(s, 12, 70, 1024);
+    const uint32_t batch = sized(s, 1, 1, 2);
+    const size_t rows = (size_t)batch * context;
+    for (int wide = 0; wide < 2; wide++) {
+        const uint32_t dim = wide ? sized(s, 68, 70, 128) : sized(s, 8, 20, 64);
+        const size_t width = (size_t)HEADS * dim;
+        const size_t ld = width + 2 * (size_t)dim;
+        const float *q = floats(s, rows * ld);
+        const float *dy = floats(s, rows * width);
+        float *y = floats(s, rows * width);
+        float *dq = floats(s, rows * ld);
+        float *lse = floats(s, rows * HEADS);
+        LAUNCH(s, attention, .q = q, .k = q + width, .v = q + width + dim, .ldq = ld, .ldk = ld, .y = y, .batch = batch,
+               .context = context, .heads = HEADS, .kv_heads = 1, .head_dim = dim, .scale = 0.3f, .lse = lse);
+        LAUNCH(s, attention_grad, .dy = dy, .q = q, .k = q + width, .v = q + width + dim, .dq = dq, .dk = dq + width,
+               .dv = dq + width + dim, .ldq = ld, .ldk = ld, .batch = batch, .context = context, .heads = HEADS,
+               .kv_heads = 1, .head_dim = dim, .scale = 0.3f, .y = y, .lse = lse);
+    }
+}
+
 // A prompt, and then one token.
 static void cached_attention(struct compare_scene *s, enum hip_kept type)
 {
@@ -305,6 +362,12 @@ static void lesson_back(struct compare_scene *s)
     frozen(s, HIP_PROFILE_LESSON_Q8, true, (uint32_t[]){19, sized(s, 0, 130, 300), 0});
 }
 
+static void int8_frozen(struct compare_scene *s)
+{
+    s->type = HIP_WEIGHT_Q4_K;  // the case "unpacking" has the other types
+    for (int back = 0; back < 2; back++) frozen(s, HIP_PROFILE_REPRO_INT8, back, (uint32_t[]){sized(s, 0, 20, 300), 0});
+}
+
 const struct compare_case compare_cases[] = {
     {"products", products, HIP_USES, COMPARE_ONCE, HIP_COMPARE_SHORT},
     {"norms", norms, HIP_USES, COMPARE_ONCE, HIP_COMPARE_SHORT},
@@ -315,6 +378,9 @@ const struct compare_case compare_cases[] = {
     {"updates", updates, HIP_USE_TRAINING, COMPARE_ONCE, HIP_COMPARE_SHORT},
     {"attention", attention, HIP_USES, COMPARE_ONCE, HIP_COMPARE_SHORT},
     {"attention-backward", attention_back, HIP_USE_TRAINING, COMPARE_ONCE, HIP_COMPARE_SHORT},
+    {"fused-attention", fused_attention, HIP_USE_TRAINING, COMPARE_ONCE, HIP_COMPARE_SHORT},
+    {"int8-products", int8_products, HIP_USE_TRAINING, COMPARE_ONCE, HIP_COMPARE_SHORT},
+    {"int8-frozen", int8_frozen, HIP_USE_TRAINING, COMPARE_ONCE, HIP_COMPARE_MEDIUM},
     {"cached-attention", cache_f32, HIP_USE_ANSWERS, COMPARE_ONCE, HIP_COMPARE_SHORT},
     {"cached-attention-f16", cache_f16, HIP_USE_ANSWERS, COMPARE_ONCE, HIP_COMPARE_MEDIUM},
     {"cached-attention-q8", cache_q8, HIP_USE_ANSWERS, COMPARE_ONCE, HIP_COMPARE_MEDIUM},

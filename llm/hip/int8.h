@@ -22,7 +22,7 @@
 // An operand of products: `lines` lines of `length` values, along which the products sum. Its layout is the device's
 // own, so only these kernels read it.
 struct hip_int8 {
-    void *data;  // hip_int8_size bytes, aligned to 64
+    void *data;  // hip_int8_size bytes, aligned to 16
     uint32_t lines, length;
     // The right operand's neighbours have a sum within 8 bits, too. Without VNNI, an x86 processor adds two products in
     // 16 bits; moving signs to avoid an overflow there would cost a quarter of its speed.

@@ -24,9 +24,10 @@ int main(int argc, char **argv)
     if (argc > 2) cmocka_set_test_filter(argv[2]);
     if (strcmp(only, "rates")) {
         failed += hip_gemm_main() + hip_attention_main() + hip_elements_main() + hip_rows_main() + hip_frozen_main();
+        failed += hip_int8_main();
         failed += hip_tokens_main() + model_written_main();
         failed += hip_answer_main() + hip_recurrence_main() + hip_fast_main();
-        if (strcmp(only, "short")) failed += model_golden_main() + model_adapter_main();
+        if (strcmp(only, "short")) failed += model_golden_main() + model_int8_main() + model_adapter_main();
         failed += model_answer_main();
         failed += compare_tests();  // last: it asks which kernels were launched
     }

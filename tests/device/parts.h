@@ -8,6 +8,8 @@ int hip_attention_main(void);
 int hip_elements_main(void);
 int hip_rows_main(void);
 int hip_frozen_main(void);
+int hip_int8_main(void);
+int model_int8_main(void);
 int hip_answer_main(void);
 int hip_tokens_main(void);
 int model_written_main(void);

@@ -258,9 +258,11 @@ static enum core_err compare(struct hip_device *device, const struct hip_facts *
     struct hip_compare_options o = {.reference = gpu ? HIP_ISA_AUTO : HIP_ISA_PORTABLE, .report = report, .context = t};
     o.size = gpu && t->rates.gflops >= LARGE_GFLOPS ? HIP_COMPARE_LARGE : HIP_COMPARE_MEDIUM;
     uint32_t wrong;
-    // Lessons have other kernels on a GPU that counts as tested.
+    // Training has other kernels for integers on a GPU that counts as tested.
     o.only = "lesson";
     enum core_err err = gpu ? hip_compare(device, &o, &wrong) : CORE_ERR_OK;
+    o.only = "int8";
+    if (gpu && !err) err = hip_compare(device, &o, &wrong);
     o.only = NULL;
     hip_checks_assume_tested(true);
     if (!err) err = hip_compare(device, &o, &wrong);

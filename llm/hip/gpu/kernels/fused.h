@@ -30,13 +30,13 @@ struct fused_rows {
 // Four neighbours have a square of two ty and two tx. NVIDIA's shared memory serves such reads twice as fast.
 GPU_DEVICE uint32_t fused_tx(void)
 {
-    const uint32_t t = gpu_thread();
+    const uint32_t t = gpu_opaque(gpu_thread());
     return (t & 1) | (t >> 1 & 6) | (t >> 2 & 8);
 }
 
 GPU_DEVICE uint32_t fused_ty(void)
 {
-    const uint32_t t = gpu_thread();
+    const uint32_t t = gpu_opaque(gpu_thread());
     return (t >> 1 & 1) | (t >> 3 & 2) | (t >> 4 & 12);
 }
 
@@ -47,30 +47,38 @@ struct fused_fetched {
     product_four rows[4];
 };
 
+// Other tiles are copied one value at a time.
+GPU_DEVICE bool fused_is_whole(const gpu_fused &a, const fused_rows &x)
+{
+    return a.by_fours && x.first + GPU_FUSED_TILE <= a.context;
+}
+
 GPU_DEVICE fused_fetched fused_fetch(const gpu_fused &a, const fused_rows &x, uint32_t half)
 {
-    const uint32_t d = half * GPU_FUSED_TILE + gpu_thread() % 16 * 4;
-    const uint32_t row = x.first + gpu_thread() / 16;
+    const uint32_t t = gpu_opaque(gpu_thread());  // addresses are computed anew, since registers are scarce
+    const uint32_t d = half * GPU_FUSED_TILE + t % 16 * 4;
+    const uint32_t row = x.first + t / 16;
     const float *from = x.head + row * x.ld + d;
     fused_fetched f = {};
+    if (!fused_is_whole(a, x) || d >= a.dim) return f;
 #pragma unroll
-    for (uint32_t i = 0; i < 4; i++)
-        if (a.by_fours && row + 16 * i < a.context && d < a.dim) f.rows[i] = *(const product_four *)(from + 16 * i * x.ld);
+    for (uint32_t i = 0; i < 4; i++, from += 16 * x.ld) f.rows[i] = *(const product_four *)from;
     return f;
 }
 
 GPU_DEVICE void fused_put(const gpu_fused &a, const fused_rows &x, uint32_t half, const fused_fetched &f, float *to)
 {
-    if (a.by_fours) {
+    const uint32_t t = gpu_opaque(gpu_thread());
+    if (fused_is_whole(a, x)) {
 #pragma unroll
         for (uint32_t i = 0; i < 4; i++)
-            *(product_four *)(to + (gpu_thread() / 16 + 16 * i) * FUSED_PITCH + gpu_thread() % 16 * 4) = f.rows[i];
+            *(product_four *)(to + (t / 16 * FUSED_PITCH + t % 16 * 4) + 16 * i * FUSED_PITCH) = f.rows[i];
         return;
     }
-    const uint32_t column = gpu_thread() % GPU_FUSED_TILE;
+    const uint32_t column = t % GPU_FUSED_TILE;
     const uint32_t d = half * GPU_FUSED_TILE + column;
 #pragma unroll 1
-    for (uint32_t row = gpu_thread() / GPU_FUSED_TILE; row < GPU_FUSED_TILE; row += GPU_BLOCK / GPU_FUSED_TILE) {
+    for (uint32_t row = t / GPU_FUSED_TILE; row < GPU_FUSED_TILE; row += GPU_BLOCK / GPU_FUSED_TILE) {
         const bool is_inside = x.first + row < a.context && d < a.dim;
         to[row * FUSED_PITCH + column] = is_inside ? x.head[(x.first + row) * x.ld + d] : 0.0f;
     }
@@ -86,17 +94,16 @@ GPU_DEVICE void fused_scores(const gpu_fused &a, fused_shared &shared, const fus
     for (uint32_t i = 0; i < 16; i++) s[i / 4][i % 4] = 0.0f;
 #pragma unroll 1
     for (uint32_t half = 0; half * GPU_FUSED_TILE < a.dim; half++) {
-        const fused_fetched first = fused_fetch(a, own, half);
-        const fused_fetched second = fused_fetch(a, other, half);
+        const fused_fetched fetched = fused_fetch(a, other, half);
         gpu_barrier();
-        fused_put(a, own, half, first, shared.a);
-        fused_put(a, other, half, second, shared.b);
+        fused_put(a, other, half, fetched, shared.b);
+        fused_put(a, own, half, fused_fetch(a, own, half), shared.a);  // these rows are in the cache
         gpu_barrier();
         const uint32_t left = a.dim - half * GPU_FUSED_TILE;
 #pragma unroll 1
-        for (uint32_t from = 0; from < (left < GPU_FUSED_TILE ? left : GPU_FUSED_TILE); from += 16) {
+        for (uint32_t from = 0; from < (left < GPU_FUSED_TILE ? left : GPU_FUSED_TILE); from += 8) {
 #pragma unroll
-            for (uint32_t d = 0; d < 16; d += 4) {
+            for (uint32_t d = 0; d < 8; d += 4) {
                 product_four x[4];
                 product_four y[4];
 #pragma unroll
@@ -129,9 +136,9 @@ GPU_DEVICE void fused_sum(const gpu_fused &a, fused_shared &shared, const float 
         fused_put(a, x, half, fetched, shared.b);
         gpu_barrier();
 #pragma unroll 1
-        for (uint32_t from = 0; from < GPU_FUSED_TILE; from += 16) {
+        for (uint32_t from = 0; from < GPU_FUSED_TILE; from += 8) {
 #pragma unroll
-            for (uint32_t k = 0; k < 16; k += 4) {
+            for (uint32_t k = 0; k < 8; k += 4) {
                 product_four w[4];
                 product_four y[4];
 #pragma unroll
@@ -263,7 +270,7 @@ template <uint32_t HALVES> GPU_DEVICE void fused_forward(const gpu_fused &a, fus
         fused_scores(a, shared, q, {a.k + at.k, a.ldk, key}, s);
 #pragma unroll
         for (uint32_t n = 0; n < 16; n++) {
-            const float e = gpu_exp(s[n / 4][n % 4] * a.scale - most[n / 4]);
+            const float e = gpu_exp_straight(s[n / 4][n % 4] * a.scale - most[n / 4]);
             s[n / 4][n % 4] = fused_sees(a, q.first + fused_ty() + n / 4 * 16, key + fused_tx() + n % 4 * 16) ? e : 0.0f;
             partials[n / 4][n % 2] = partials[n / 4][n % 2] + s[n / 4][n % 4];
         }
@@ -305,7 +312,7 @@ GPU_DEVICE void fused_softmax_grad(const gpu_fused &a, size_t row, uint32_t quer
             const uint32_t key = keys + (OWNS_KEYS ? fused_ty() : fused_tx()) + 16 * j;
             float &p = OWNS_KEYS ? s[j][i] : s[i][j];
             float &d = OWNS_KEYS ? g[j][i] : g[i][j];
-            const float e = gpu_exp(p * a.scale - lse);
+            const float e = gpu_exp_straight(p * a.scale - lse);
             p = query < a.context && fused_sees(a, query, key) ? e : 0.0f;
             d = (p * (d - delta)) * a.scale;
         }
@@ -363,7 +370,7 @@ template <uint32_t HALVES> GPU_DEVICE void fused_dkv(const gpu_fused &a, fused_s
     }
 FUSED(GPU_KERNEL_SHARED, fused, fused_forward, 1)
 FUSED(GPU_KERNEL_SHARED, fused_dq, fused_dq, 1)
-FUSED(GPU_KERNEL_ROOMY, fused_dkv, fused_dkv, 1)
+FUSED(GPU_KERNEL_SHARED, fused_dkv, fused_dkv, 1)
 FUSED(GPU_KERNEL_ROOMY, fused_wide, fused_forward, 2)
 FUSED(GPU_KERNEL_ROOMY, fused_wide_dq, fused_dq, 2)
 FUSED(GPU_KERNEL_ROOMY, fused_wide_dkv, fused_dkv, 2)

@@ -14,17 +14,19 @@
 //
 // A multiplier gives a wave the sums of 16 rows and WIDTH outputs over a block. A lane has ROWS x OUTS of them, at
 // row(lane, r) and out(lane, o). `hold` keeps the right operand for all rows of the wave, for HELD such groups of
-// outputs at a time.
+// outputs at a time. Operands are given by their first line, so that all offsets are constants of the instructions.
+
+typedef const uint32_t (*int8_lines)[4];  // in a stage's first piece; the next piece is HIP_INT8_BLOCK lines on
 
 // Dot products of four bytes.
 struct int8_by_dots {
     static constexpr uint32_t WAVE = 32, WIDTH = 32, ROWS = 4, OUTS = 4, HELD = 1;
-    typedef const uint32_t *held;
+    typedef int8_lines held;
     GPU_DEVICE uint32_t row(uint32_t lane, uint32_t r) { return lane / 8 + 4 * r; }
     GPU_DEVICE uint32_t out(uint32_t lane, uint32_t o) { return lane % 8 + 8 * o; }
-    GPU_DEVICE held hold(const gpu_int8_stage &b, uint32_t first, uint32_t lane) { return b.pieces[0][first + lane % 8]; }
+    GPU_DEVICE held hold(int8_lines b, uint32_t lane) { return b + out(lane, 0); }
 
-    GPU_DEVICE void multiply(const gpu_int8_stage &a, uint32_t first, uint32_t lane, const held *w,
+    GPU_DEVICE void multiply(int8_lines a, uint32_t lane, const held *w,
                              int32_t (*sums)[ROWS * OUTS])
     {
 #pragma unroll 1
@@ -33,8 +35,8 @@ struct int8_by_dots {
             gpu_words y[OUTS];
 #pragma unroll
             for (uint32_t i = 0; i < 4; i++) {
-                x[i] = *(const gpu_words *)a.pieces[piece][first + row(lane, i)];
-                y[i] = ((const gpu_words *)*w)[piece * HIP_INT8_BLOCK + 8 * i];
+                x[i] = *(const gpu_words *)(a + row(lane, 0) + piece * HIP_INT8_BLOCK + row(0, i));
+                y[i] = *(const gpu_words *)(*w + piece * HIP_INT8_BLOCK + out(0, i));
             }
 #pragma unroll
             for (uint32_t n = 0; n < 64; n++)
@@ -53,31 +55,31 @@ template <typename UNIT> struct int8_by_unit {
     GPU_DEVICE uint32_t row(uint32_t lane, uint32_t r) { return UNIT::row(lane) + r; }
     GPU_DEVICE uint32_t out(uint32_t lane, uint32_t o) { return UNIT::out(lane) + o; }
 
-    GPU_DEVICE unit_operand<UNIT::RUN> load(const gpu_int8_stage &m, uint32_t step, uint32_t line, uint32_t lane)
+    GPU_DEVICE unit_operand<UNIT::RUN> load(int8_lines line, uint32_t step, uint32_t lane)
     {
         unit_operand<UNIT::RUN> x;
 #pragma unroll
         for (uint32_t half = 0; half < 2; half++) {
-            const uint32_t *words = m.pieces[2 * step + half][line] + UNIT::RUN * UNIT::group(lane);
+            const uint32_t *words = line[(2 * step + half) * HIP_INT8_BLOCK] + UNIT::RUN * UNIT::group(lane);
             __builtin_memcpy(x.halves[half], __builtin_assume_aligned(words, 4 * UNIT::RUN), sizeof x.halves[half]);
         }
         return x;
     }
 
-    GPU_DEVICE held hold(const gpu_int8_stage &b, uint32_t first, uint32_t lane)
+    GPU_DEVICE held hold(int8_lines b, uint32_t lane)
     {
         held w;
 #pragma unroll
-        for (uint32_t step = 0; step < STEPS; step++) w.steps[step] = load(b, step, first + UNIT::w_row(lane), lane);
+        for (uint32_t step = 0; step < STEPS; step++) w.steps[step] = load(b + UNIT::w_row(lane), step, lane);
         return w;
     }
 
-    GPU_DEVICE void multiply(const gpu_int8_stage &a, uint32_t first, uint32_t lane, const held *w,
+    GPU_DEVICE void multiply(int8_lines a, uint32_t lane, const held *w,
                              int32_t (*sums)[ROWS * OUTS])
     {
 #pragma unroll
         for (uint32_t step = 0; step < STEPS; step++) {
-            const unit_operand<UNIT::RUN> x = load(a, step, first + UNIT::x_row(lane), lane);
+            const unit_operand<UNIT::RUN> x = load(a + UNIT::x_row(lane), step, lane);
 #pragma unroll
             for (uint32_t j = 0; j < HELD; j++) UNIT::template multiply<0, 2>(&x, w[j].steps[step], sums[j]);
         }
@@ -101,21 +103,22 @@ template <> struct int8_by_unit<unit_mma> {
                          : "l"((const __attribute__((address_space(3))) uint32_t *)line));
     }
 
-    GPU_DEVICE held hold(const gpu_int8_stage &b, uint32_t first, uint32_t lane)
+    GPU_DEVICE held hold(int8_lines b, uint32_t lane)
     {
         held w;
-        load(b.pieces[lane / 8][first + lane % 8], w.pieces);
-        load(b.pieces[4 + lane / 8][first + lane % 8], w.pieces + 4);
+        const int8_lines own = b + (lane / 8 * HIP_INT8_BLOCK + lane % 8);
+        load(*own, w.pieces);
+        load(own[4 * HIP_INT8_BLOCK], w.pieces + 4);
         return w;
     }
 
-    GPU_DEVICE void multiply(const gpu_int8_stage &a, uint32_t first, uint32_t lane, const held *w,
+    GPU_DEVICE void multiply(int8_lines a, uint32_t lane, const held *w,
                              int32_t (*sums)[ROWS * OUTS])
     {
 #pragma unroll
         for (uint32_t piece = 0; piece < GPU_INT8_PIECES; piece += 2) {
             uint32_t x[4];
-            load(a.pieces[piece + lane / 16][first + lane % 16], x);
+            load((a + (lane / 16 * HIP_INT8_BLOCK + lane % 16))[piece * HIP_INT8_BLOCK], x);
 #pragma unroll
             for (uint32_t j = 0; j < HELD; j++) unit_mma::instruction(x, w[j].pieces + piece, sums[j]);
         }
@@ -165,14 +168,15 @@ struct int8_copy_async {
 
     GPU_MEMBER void begin(const gpu_int8_tile *a, const gpu_int8_tile *b)
     {
+        const uint32_t t = gpu_thread();
         pair ^= 1;
 #pragma unroll
         for (uint32_t i = 0; i < 2 * (INT8_COPIES + 1); i++) {
-            const uint32_t at = i / 2 * GPU_BLOCK + gpu_thread();
-            if (i / 2 == INT8_COPIES && at >= INT8_STAGE_WORDS) break;
+            const uint32_t at = i / 2 * GPU_BLOCK;
+            if (i / 2 == INT8_COPIES && t >= INT8_STAGE_WORDS - at) break;
             __nvvm_cp_async_cg_shared_global_16(
-                (__attribute__((address_space(3))) void *)((gpu_words *)(tiles() + i % 2) + at),
-                (const __attribute__((address_space(1))) void *)((const gpu_words *)(i % 2 ? b : a) + at));
+                (__attribute__((address_space(3))) void *)((gpu_words *)(tiles() + i % 2) + t + at),
+                (const __attribute__((address_space(1))) void *)((const gpu_words *)(i % 2 ? b : a) + t + at));
         }
     }
 
@@ -192,28 +196,31 @@ template <typename BY> struct int8_wave {
     static constexpr uint32_t EACH = BY::ROWS * BY::OUTS;
     typedef float outputs[I][J][EACH];
 
-    GPU_DEVICE uint32_t top() { return gpu_thread() / BY::WAVE / ACROSS * 16 * I; }
-    GPU_DEVICE uint32_t left() { return gpu_thread() / BY::WAVE % ACROSS * BY::WIDTH * J; }
+    GPU_DEVICE uint32_t top(uint32_t t) { return t / BY::WAVE / ACROSS * 16 * I; }
+    GPU_DEVICE uint32_t left(uint32_t t) { return t / BY::WAVE % ACROSS * BY::WIDTH * J; }
 
     GPU_DEVICE void add_block(const gpu_int8_stage &a, const gpu_int8_stage &b, outputs &totals)
     {
-        const uint32_t lane = gpu_thread() % BY::WAVE;
+        const uint32_t t = gpu_thread();
+        const uint32_t lane = t % BY::WAVE;
+        const float *row_scales = a.scales + (top(t) + BY::row(lane, 0));
+        const float *out_scales = b.scales + (left(t) + BY::out(lane, 0));
 #pragma unroll
         for (uint32_t first = 0; first < J; first += BY::HELD) {
             typename BY::held w[BY::HELD];
 #pragma unroll
-            for (uint32_t j = 0; j < BY::HELD; j++) w[j] = BY::hold(b, left() + (first + j) * BY::WIDTH, lane);
+            for (uint32_t j = 0; j < BY::HELD; j++) w[j] = BY::hold(b.pieces[0] + left(t) + (first + j) * BY::WIDTH, lane);
 #pragma unroll
             for (uint32_t i = 0; i < I; i++) {
                 int32_t sums[BY::HELD][EACH];
 #pragma unroll
                 for (uint32_t n = 0; n < BY::HELD * EACH; n++) sums[n / EACH][n % EACH] = HIP_INT8_MAGIC;
-                BY::multiply(a, top() + 16 * i, lane, w, sums);
+                BY::multiply(a.pieces[0] + top(t) + 16 * i, lane, w, sums);
 #pragma unroll
                 for (uint32_t n = 0; n < BY::HELD * EACH; n++) {
                     const uint32_t j = first + n / EACH;
-                    const float sa = a.scales[top() + 16 * i + BY::row(lane, n % EACH / BY::OUTS)];
-                    const float sb = b.scales[left() + j * BY::WIDTH + BY::out(lane, n % BY::OUTS)];
+                    const float sa = row_scales[16 * i + BY::row(0, n % EACH / BY::OUTS)];
+                    const float sb = out_scales[j * BY::WIDTH + BY::out(0, n % BY::OUTS)];
                     const float scaled = gpu_fma(gpu_float(sums[n / EACH][n % EACH]), sa, -gpu_float(HIP_INT8_MAGIC) * sa);
                     totals[i][j][n % EACH] = gpu_fma(scaled, sb, totals[i][j][n % EACH]);
                 }
@@ -227,11 +234,12 @@ template <typename BY> struct int8_wave {
         struct alignas(4 * RUN) run {
             float values[RUN];
         };
-        const uint32_t lane = gpu_opaque(gpu_thread()) % BY::WAVE;
-        const uint32_t left_column = gpu_block_x() * HIP_INT8_BLOCK + left() + BY::out(lane, 0);
+        const uint32_t t = gpu_opaque(gpu_thread());
+        const uint32_t lane = t % BY::WAVE;
+        const uint32_t left_column = gpu_block_x() * HIP_INT8_BLOCK + left(t) + BY::out(lane, 0);
 #pragma unroll
         for (uint32_t n = 0; n < I * BY::ROWS; n++) {
-            const uint32_t row = gpu_block_y() * HIP_INT8_BLOCK + top() + n / BY::ROWS * 16 + BY::row(lane, n % BY::ROWS);
+            const uint32_t row = gpu_block_y() * HIP_INT8_BLOCK + top(t) + n / BY::ROWS * 16 + BY::row(lane, n % BY::ROWS);
             const size_t start = row * g.ldc + left_column;
 #pragma unroll
             for (uint32_t k = 0; k < J * BY::OUTS; k += RUN) {
@@ -281,7 +289,7 @@ GPU_KERNEL_ROOMY void mycel_int8_dots(hip_int8_gemm g)
 }
 
 #if defined(GPU_HAS_MATRIX_UNITS)
-GPU_KERNEL_SHARED void mycel_int8_matrix(hip_int8_gemm g)
+GPU_KERNEL_ROOMY void mycel_int8_matrix(hip_int8_gemm g)
 {
 #if defined(__CUDA__)
     const int8_copy_async copy = {};

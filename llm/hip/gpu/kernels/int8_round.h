@@ -15,14 +15,15 @@
 // Computes the source's rows from `top` on, with +0 beyond its edges.
 template <hip_source_type TYPE> GPU_DEVICE void round_fill(const hip_source &s, uint32_t top, float *shared)
 {
-    const uint32_t own = gpu_block_x() * HIP_INT8_BLOCK + gpu_thread() % HIP_INT8_BLOCK;
+    const uint32_t t = gpu_opaque(gpu_thread());  // addresses are computed anew, since registers are scarce
+    const uint32_t own = gpu_block_x() * HIP_INT8_BLOCK + t % HIP_INT8_BLOCK;
     const uint32_t column = own < s.columns ? own : 0;
     const uint32_t inner = TYPE == HIP_SOURCE_SWIGLU_GRAD ? s.columns / 2 : s.columns;
     const bool is_up = column >= inner;
     const uint32_t j = is_up ? column - inner : column;
     const float weight = TYPE == HIP_SOURCE_NORM ? s.weight[j] : 0.0f;
 #pragma unroll 1
-    for (uint32_t from = gpu_thread() / HIP_INT8_BLOCK; from < ROUND_ROWS; from += 2 * ROUND_LOADS) {
+    for (uint32_t from = t / HIP_INT8_BLOCK; from < ROUND_ROWS; from += 2 * ROUND_LOADS) {
         float x[ROUND_LOADS];
         float other[ROUND_LOADS] = {};
         float dy[ROUND_LOADS] = {};
@@ -37,13 +38,13 @@ template <hip_source_type TYPE> GPU_DEVICE void round_fill(const hip_source &s, 
 #pragma unroll
         for (uint32_t i = 0; i < ROUND_LOADS; i++) {
             float y = x[i];
-            const float sigmoid = TYPE >= HIP_SOURCE_SWIGLU ? gpu_sigmoid(y) : 0.0f;
+            const float sigmoid = TYPE >= HIP_SOURCE_SWIGLU ? 1.0f / (1.0f + gpu_exp_straight(-y)) : 0.0f;
             if (TYPE == HIP_SOURCE_NORM) y = (y * other[i]) * weight;
             if (TYPE == HIP_SOURCE_SWIGLU) y = (y * sigmoid) * other[i];
             if (TYPE == HIP_SOURCE_SWIGLU_GRAD)
                 y = is_up ? dy[i] * (y * sigmoid) : (dy[i] * other[i]) * (sigmoid * gpu_fma(y, 1.0f - sigmoid, 1.0f));
             const bool is_inside = own < s.columns && top + from + 2 * i < s.rows;
-            shared[(from + 2 * i) * ROUND_PITCH + gpu_thread() % HIP_INT8_BLOCK] = is_inside ? y : 0.0f;
+            shared[(from + 2 * i) * ROUND_PITCH + t % HIP_INT8_BLOCK] = is_inside ? y : 0.0f;
         }
     }
 }
@@ -120,23 +121,15 @@ GPU_KERNEL_SHARED void mycel_int8_round(hip_int8_round a)
 {
     GPU_SHARED float values[ROUND_ROWS * ROUND_PITCH];
     GPU_SHARED int32_t row_maxima[ROUND_GROUPS][HIP_INT8_BLOCK], column_maxima[ROUND_GROUPS][HIP_INT8_BLOCK];
-    const uint32_t t = gpu_thread();
-    const uint32_t column = t % HIP_INT8_BLOCK;
     // The first turn's group of a column waits for the second one, which has the rest of its line.
     float columns[2][HIP_INT8_HADAMARD] = {};
 #pragma unroll 1
     for (uint32_t turn = 0; turn < 2; turn++) {
+        const uint32_t t = gpu_opaque(gpu_thread());
+        const uint32_t column = t % HIP_INT8_BLOCK;
         const uint32_t line = turn * ROUND_ROWS + t % ROUND_ROWS;
         round_fill_any(a.source, gpu_block_y() * HIP_INT8_BLOCK + turn * ROUND_ROWS, values);
         gpu_barrier();
-        if (a.columns.data) {
-#pragma unroll
-            for (uint32_t i = 0; i < HIP_INT8_HADAMARD; i++) {
-                columns[0][i] = columns[1][i];
-                columns[1][i] = values[(t / HIP_INT8_BLOCK * HIP_INT8_HADAMARD + i) * ROUND_PITCH + column];
-            }
-            column_maxima[2 * turn + t / HIP_INT8_BLOCK][column] = round_transform(columns[1], a.columns.right);
-        }
         float row[HIP_INT8_HADAMARD] = {};
         if (a.rows.data) {
             const float *from = values + t % ROUND_ROWS * ROUND_PITCH + t / ROUND_ROWS * HIP_INT8_HADAMARD;
@@ -147,12 +140,20 @@ GPU_KERNEL_SHARED void mycel_int8_round(hip_int8_round a)
         gpu_barrier();
         if (a.rows.data)
             round_store(row, row_maxima, int8_tile_of(a.rows, gpu_block_y(), gpu_block_x()), line, t / ROUND_ROWS);
+#pragma unroll
+        for (uint32_t i = 0; i < HIP_INT8_HADAMARD; i++) {
+            columns[0][i] = columns[1][i];
+            columns[1][i] = (values + (t / HIP_INT8_BLOCK * HIP_INT8_HADAMARD * ROUND_PITCH + column))[i * ROUND_PITCH];
+        }
+        if (a.columns.data)
+            column_maxima[2 * turn + t / HIP_INT8_BLOCK][column] = round_transform(columns[1], a.columns.right);
+        gpu_barrier();
     }
     if (!a.columns.data) return;
 #pragma unroll
     for (uint32_t turn = 0; turn < 2; turn++)
-        round_store(columns[turn], column_maxima, int8_tile_of(a.columns, gpu_block_x(), gpu_block_y()), column,
-                    2 * turn + t / HIP_INT8_BLOCK);
+        round_store(columns[turn], column_maxima, int8_tile_of(a.columns, gpu_block_x(), gpu_block_y()),
+                    gpu_thread() % HIP_INT8_BLOCK, 2 * turn + gpu_thread() / HIP_INT8_BLOCK);
 }
 
 #endif

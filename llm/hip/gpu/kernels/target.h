@@ -148,6 +148,11 @@ GPU_DEVICE float gpu_exp(float x)
 {
     return polynomial_exp(x);
 }
+// The same without a branch, so that a thread's calls overlap. A NaN gives a NaN with any bits.
+GPU_DEVICE float gpu_exp_straight(float x)
+{
+    return polynomial_exp_clamped(polynomial_exp_clamp(x));
+}
 GPU_DEVICE float gpu_log(float x)
 {
     return polynomial_log(x);

@@ -141,8 +141,117 @@ static void attention_equals_the_rule(void **state)
     on_every_device(all_shapes);
 }
 
+// ---- fused attention ----
+
+static const struct shape fused_shapes[] = {
+    {1, 1, 1, 1, 2, 0, 0, 0},   {2, 5, 2, 2, 8, 1, 1, 0},    {1, 64, 2, 2, 32, 1, 0, 0}, {2, 33, 4, 2, 18, 0, 1, 0},
+    {1, 131, 2, 1, 64, 1, 0, 0}, {1, 70, 3, 1, 128, 1, 1, 0}, {1, 67, 1, 1, 90, 0, 0, 9}, {1, 200, 2, 1, 8, 1, 1, 70},
+};
+
+// A head's rows, and the keys that one of its queries sees.
+struct fused_query {
+    const float *q, *k, *v, *dy;
+    float *y, *dq, *dk, *dv;
+    size_t first, end;
+};
+
+static struct fused_query fused_query_of(const struct run *r, size_t head, size_t i)
+{
+    const struct shape *s = &r->s;
+    const size_t row = head / s->heads * s->context;
+    const size_t q = (row + i) * r->ldq + head % s->heads * s->head_dim;
+    const size_t y = (row + i) * r->ldy + head % s->heads * s->head_dim;
+    const size_t k = row * r->ldk + head % s->heads / (s->heads / s->kv_heads) * s->head_dim;
+    const size_t first = s->window && i >= s->window ? i + 1 - s->window : 0;
+    return (struct fused_query){r->q + q,  r->k + k,  r->v + k,  r->dy + y, r->y + y,
+                                r->dq + q, r->dk + k, r->dv + k, first,     i + 1};
+}
+
+static float naive_chain(const float *a, const float *b, size_t step, size_t from, size_t end)
+{
+    float sum = 0;
+    for (size_t k = from; k < end; k++) sum = fmaf(a[k], b[k * step], sum);
+    return sum;
+}
+
+// Both passes for one query; returns its lse. dk and dv go on from what they have.
+static float naive_fused(const struct run *r, const struct fused_query *x, float scale, const float *sink)
+{
+    const size_t dim = r->s.head_dim;
+    float s[256];
+    float e[256];
+    for (size_t j = x->first; j < x->end; j++) s[j] = naive_chain(x->q, x->k + j * r->ldk, 1, 0, dim) * scale;
+    const float most = naive_max(s + x->first, x->end - x->first);
+    const float m = sink && *sink > most ? *sink : most;
+    for (size_t j = x->first; j < x->end; j++) e[j] = hip_math_exp(s[j] - m);
+    float z = naive_row(e + x->first, NULL, x->end - x->first);
+    if (sink) z = z + hip_math_exp(*sink - m);
+    for (size_t d = 0; d < dim; d++) x->y[d] = (naive_chain(e, x->v + d, r->ldk, x->first, x->end) + 0.0f) / z;
+    const float lse = m + hip_math_log(z);
+    const float sum = naive_row(x->dy, x->y, dim);
+    for (size_t j = x->first; j < x->end; j++) {
+        const float p = hip_math_exp(s[j] - lse);
+        e[j] = (p * (naive_chain(x->dy, x->v + j * r->ldk, 1, 0, dim) - sum)) * scale;
+        for (size_t d = 0; d < dim; d++) {
+            x->dk[j * r->ldk + d] = fmaf(e[j], x->q[d], x->dk[j * r->ldk + d]);
+            x->dv[j * r->ldk + d] = fmaf(p, x->dy[d], x->dv[j * r->ldk + d]);
+        }
+    }
+    for (size_t d = 0; d < dim; d++) x->dq[d] = naive_chain(e, x->k + d, r->ldk, x->first, x->end) + 0.0f;
+    return lse;
+}
+
+// Begins the chains of dk and dv, or with `end` adds their last + 0.
+static void naive_fused_edge(const struct run *r, bool end)
+{
+    const size_t width = (size_t)r->s.kv_heads * r->s.head_dim;
+    for (size_t i = 0; i < r->rows * width; i++) {
+        const size_t at = i / width * r->ldk + i % width;
+        r->dk[at] = end ? r->dk[at] + 0.0f : 0.0f;
+        r->dv[at] = end ? r->dv[at] + 0.0f : 0.0f;
+    }
+}
+
+static void one_fused_shape(struct hip_stream *stream, const struct shape *s, float scale)
+{
+    struct run r = run_open(s);
+    struct run e = run_open(s);
+    naive_fused_edge(&e, false);
+    for (size_t i = 0; i < r.rows * s->heads; i++) {
+        const struct fused_query x = fused_query_of(&e, i / s->context, i % s->context);
+        e.probs[i] = naive_fused(&e, &x, scale, e.sinks ? e.sinks + i / s->context % s->heads : NULL);
+    }
+    naive_fused_edge(&e, true);
+    hip_attention(stream, &(struct hip_attention){r.q, r.k, r.v, r.ldq, r.ldk, NULL, r.y, s->batch, s->context, s->heads,
+                                                  s->kv_heads, s->head_dim, scale, r.sinks, s->window, r.probs});
+    naive_same("lse", e.probs, r.probs, r.np);
+    naive_same("y", e.y, r.y, r.rows * r.ldy);
+    hip_attention_grad(stream, &(struct hip_attention_grad){r.dy, r.q, r.k, r.v, NULL, r.dq, r.dk, r.dv, r.ldq, r.ldk,
+                                                            s->batch, s->context, s->heads, s->kv_heads, s->head_dim,
+                                                            scale, r.y, r.sinks, s->window, r.probs});
+    naive_same("dq", e.dq, r.dq, r.rows * r.ldq);
+    if (!s->fused) {
+        naive_same("dk", e.dk, r.dk, r.rows * r.ldk);
+        naive_same("dv", e.dv, r.dv, r.rows * r.ldk);
+    }
+    run_close(&r);
+    run_close(&e);
+}
+
+static void all_fused_shapes(struct hip_stream *stream)
+{
+    for (size_t i = 0; i < sizeof fused_shapes / sizeof *fused_shapes; i++)
+        one_fused_shape(stream, fused_shapes + i, 1.0f / sqrtf((float)fused_shapes[i].head_dim));
+    one_fused_shape(stream, fused_shapes + 3, 30);  // many weights underflow, which makes zeros of both signs
+}
+
+static void fused_attention_equals_the_rule(void **state)
+{
+    on_every_device(all_fused_shapes);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(attention_equals_the_rule)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(attention_equals_the_rule), cmocka_unit_test(fused_attention_equals_the_rule)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

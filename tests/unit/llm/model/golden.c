@@ -18,7 +18,12 @@
 #include "llm/model/outer.h"
 #include "llm/model/trainer.h"
 
-#define GOLDEN "tests/golden/tiny.txt"
+static enum hip_profile profile;  // of the walks
+
+static const char *golden_path(void)
+{
+    return profile == HIP_PROFILE_REPRO_INT8 ? "tests/golden/tiny-int8.txt" : "tests/golden/tiny.txt";
+}
 
 enum { ROUNDS = 5, STEPS = 4, TEXT = 8000, LINE = 256 };
 
@@ -90,7 +95,7 @@ static void walk_on(const char *name, enum hip_isa isa, uint32_t threads, uint32
     compress_first_exponents(tensors_count(&config), &w.hyper, ROUNDS * STEPS, w.exponents);
     assert_int_equal(hip_device_open(name, &(struct hip_options){.threads = threads, .isa = isa}, &device),
                      CORE_ERR_OK);
-    assert_int_equal(trainer_open(&w.trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 0, why), CORE_ERR_OK);
+    assert_int_equal(trainer_open(&w.trainer, device, &config, NULL, profile, 0, why), CORE_ERR_OK);
     assert_int_equal(inner_state_open(&w.state, &config), CORE_ERR_OK);
     for (uint32_t i = 0; i < rounds; i++) one_round(&w, &data, i + 1, lines[i]);
     inner_state_close(&w.state);
@@ -110,7 +115,7 @@ static void the_trajectory_is_the_golden_one(void **state)
             continue;
         }
         walk_on("cpu", isa, 2, ROUNDS, lines);
-        FILE *f = fopen(GOLDEN, rewrite && *rewrite ? "w" : "r");
+        FILE *f = fopen(golden_path(), rewrite && *rewrite ? "w" : "r");
         assert_non_null(f);
         for (int i = 0; i < ROUNDS; i++) {
             if (rewrite && *rewrite)
@@ -129,7 +134,7 @@ static void the_trajectory_is_the_golden_one(void **state)
 static void is_golden(uint32_t rounds, char (*lines)[LINE])
 {
     char expected[LINE + 2];
-    FILE *f = fopen(GOLDEN, "r");
+    FILE *f = fopen(golden_path(), "r");
     assert_non_null(f);
     for (uint32_t i = 0; i < rounds; i++) {
         assert_non_null(fgets(expected, sizeof expected, f));
@@ -175,5 +180,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_trajectory_is_the_golden_one),
                                        cmocka_unit_test(gpus_walk_the_golden_trajectory)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    profile = HIP_PROFILE_REPRO_FP32;
+    const int failed = cmocka_run_group_tests_name("repro-fp32", tests, NULL, NULL);
+    profile = HIP_PROFILE_REPRO_INT8;
+    return failed + cmocka_run_group_tests_name("repro-int8", tests, NULL, NULL);
 }
