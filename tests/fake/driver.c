@@ -349,8 +349,9 @@ static int fake_function(void **function, void *module, const char *name)
 static int fake_function_attribute(int *value, int attribute, void *function)
 {
     CALL_ON("function_attribute", current.device);
-    if (attribute != DRIVER_SHARED_BYTES || !user_kernel_is(function)) return INVALID;
-    *value = user_kernel_shared_bytes(function);
+    if (attribute != DRIVER_SHARED_BYTES || !function) return INVALID;
+    // Of mycel's own kernels, only one without fixed shared memory asks.
+    *value = user_kernel_is(function) ? user_kernel_shared_bytes(function) : 0;
     return 0;
 }
 
@@ -374,7 +375,7 @@ static int fake_occupancy(int *blocks, void *function, int threads, size_t share
 static int fake_launch(void *function, unsigned gx, unsigned gy, unsigned gz, unsigned bx, unsigned by, unsigned bz,
                        unsigned shared, void *stream, void **args, void **extra)
 {
-    if (graph_captures(stream)) return graph_add(function, (unsigned[]){gx, gy, gz}, args[0]);
+    if (graph_captures(stream)) return graph_add(function, (unsigned[]){gx, gy, gz}, shared, args[0]);
     CALL_ON("launch", current.device);
     if (!function || !gx || !gy || !gz) return INVALID;
     if (gy > 65535 || gz > 65535 || extra) return INVALID;

@@ -21,6 +21,7 @@ DRIVER_CALLS(DECLARE)
 struct node {
     void *kernel;
     unsigned grid[3];
+    unsigned dynamic_bytes;
     _Alignas(16) unsigned char args[512];
 };
 
@@ -62,7 +63,7 @@ bool graph_captures(const void *stream)
     return stream && capture.stream == stream;
 }
 
-int graph_add(void *kernel, const unsigned grid[3], const void *args)
+int graph_add(void *kernel, const unsigned grid[3], unsigned dynamic_bytes, const void *args)
 {
     const size_t size = ((const struct own_kernel *)kernel)->entry.size;
     const int error = capture.spoiled ? CAPTURE_INVALIDATED : driver_call("capture");
@@ -70,7 +71,7 @@ int graph_add(void *kernel, const unsigned grid[3], const void *args)
     if (capture.spoiled) return error ? error : INVALID;
     capture.graph = resized(capture.graph, capture.graph->count + 1);
     struct node *n = capture.graph->nodes + capture.graph->count - 1;
-    *n = (struct node){.kernel = kernel, .grid = {grid[0], grid[1], grid[2]}};
+    *n = (struct node){.kernel = kernel, .grid = {grid[0], grid[1], grid[2]}, .dynamic_bytes = dynamic_bytes};
     memcpy(n->args, args, size);
     return 0;
 }
@@ -123,7 +124,7 @@ static int fake_graph_launch(void *ready, void *stream)
     __atomic_fetch_add(&fake_control.graph_launches, g->count, __ATOMIC_RELAXED);
     if (fake_control.stale_graphs) return 0;
     for (struct node *n = g->nodes; n < g->nodes + g->count && !error; n++)
-        error = cuLaunchKernel(n->kernel, n->grid[0], n->grid[1], n->grid[2], GPU_BLOCK, 1, 1, 0, stream,
+        error = cuLaunchKernel(n->kernel, n->grid[0], n->grid[1], n->grid[2], GPU_BLOCK, 1, 1, n->dynamic_bytes, stream,
                                (void *[]){n->args}, NULL);
     return error;
 }

@@ -12,7 +12,7 @@
 int graph_refuses(const char *name);
 // Whether this thread captures the stream; and a launch on it.
 bool graph_captures(const void *stream);
-int graph_add(void *kernel, const unsigned grid[3], const void *args);
+int graph_add(void *kernel, const unsigned grid[3], unsigned dynamic_bytes, const void *args);
 
 // Of driver.c: counts a call, and returns the error that it is to have.
 int driver_call(const char *name);

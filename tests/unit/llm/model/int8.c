@@ -128,7 +128,9 @@ static struct core_hash train_on(const char *name, enum hip_isa isa, const struc
     assert_int_equal(hip_device_open(name, &(struct hip_options){.threads = 2, .isa = isa}, &device), CORE_ERR_OK);
     assert_int_equal(trainer_open(&trainer, device, c, NULL, HIP_PROFILE_REPRO_INT8, 0, why), CORE_ERR_OK);
     assert_int_equal(inner_state_open(&moments, c), CORE_ERR_OK);
-    assert_int_equal(trainer_train_local(trainer, &task, &moments, params, &result), CORE_ERR_OK);
+    const enum core_err err = trainer_train_local(trainer, &task, &moments, params, &result);
+    hip_device_why(device, why, sizeof why);
+    if (err) fail_msg("%s: %s %s", name, core_error_text(err), why);
     const struct core_hash hash = tensors_hash(c, params, NULL);
     inner_state_close(&moments);
     trainer_close(trainer);
