@@ -3132,6 +3132,7 @@ struct view {
 };
 
 enum { SUMMED = 512 };              /* products are summed in chunks of so many */
+enum { CHAINED = 0 };               /* This stands for a chunk's size where a sum has no chunks. */
 enum reach { ALL, UP_TO, FROM_ON }; /* for row i: every k, those up to i, or those from i on */
 
 static inline void sum_chunk(float *sum, const float *a, size_t step, const float *panel, int count, int lanes)
@@ -3141,7 +3142,8 @@ static inline void sum_chunk(float *sum, const float *a, size_t step, const floa
 
 /* Every product of matrices: out_ij = sum over k of a_ik * b_jk. The sum has chunks of k, each from +0 on, which are
  * then added one after another, with `add` to what is in `out`. The order of i and j is free: we take some columns j of
- * b at a time, side by side. */
+ * b at a time, side by side. A chained sum is one chunk, which with `add` begins with what is in `out`; adding +0 at
+ * its end turns -0 into +0. */
 static void multiply(float *out, size_t out_row, int rows, int columns, struct view a, struct view b, int size,
                      int chunk, enum reach reach, int add)
 {
@@ -3155,7 +3157,12 @@ static void multiply(float *out, size_t out_row, int rows, int columns, struct v
             int k = reach == FROM_ON ? i : 0, to = reach == UP_TO ? i + 1 : size;
             for (int first = !add; k < to; first = 0) {
                 float sum[LANES] = {0};
-                int end = k - k % chunk + chunk < to ? k - k % chunk + chunk : to;
+                int end = chunk != CHAINED && k - k % chunk + chunk < to ? k - k % chunk + chunk : to;
+                if (chunk == CHAINED) {
+                    if (add) memcpy(sum, result, (size_t)width * sizeof *sum);
+                    memset(result, 0, (size_t)width * sizeof *result);
+                    first = 0;
+                }
                 const float *from = a.at + (size_t)i * a.row + (size_t)k * a.step;
                 if (width > 8)
                     sum_chunk(sum, from, a.step, panel + (size_t)k * LANES, end - k, LANES);
@@ -3258,6 +3265,121 @@ static void multiply_whole(float *out, size_t out_row, struct whole matrix, int 
     free(sum), free(matrix.block);
 }
 
+/* In the profile repro-int8 both sides of a product are rounded to whole numbers, in blocks of 128 along the sum. A
+ * band holds one such block of several neighbouring lines, which are rounded side by side. */
+enum { BLOCK = 128, SPREAD = 32 };
+
+struct band {
+    float scale[LANES];
+    int16_t numbers[LANES][BLOCK];
+};
+
+/* A Hadamard transform spreads each number over 32, so that a single large one doesn't make the others coarse. */
+static void spread(float (*x)[LANES], int count)
+{
+    for (int h = 1; h < SPREAD; h *= 2)
+        for (int i = 0; i < count; i++) {
+            if (i & h) continue;
+            float sum[LANES], difference[LANES];
+            for (int l = 0; l < LANES; l++) {
+                sum[l] = x[i][l] + x[i + h][l];
+                difference[l] = x[i][l] - x[i + h][l];
+            }
+            memcpy(x[i], sum, sizeof sum);
+            memcpy(x[i + h], difference, sizeof difference);
+        }
+}
+
+/* Magnitudes have the order of their bits, and there a NaN is above all others. */
+static int32_t larger_magnitude(int32_t most, float x)
+{
+    int32_t magnitude = bits_of(x) & 0x7fffffff;
+    return magnitude > most ? magnitude : most;
+}
+
+/* Rounds the first `count` numbers of the first `lines` lines of `from`; zeros fill the rest of the band. On the right
+ * side of a product the sums of pairs stay within 127, too. */
+static void round_band(struct band *band, struct view from, int lines, int count, int is_right)
+{
+    float x[BLOCK][LANES], factor[LANES];
+    int32_t most[LANES] = {0};
+    int reached = (count + SPREAD - 1) / SPREAD * SPREAD;
+    if (lines < LANES || count < BLOCK) {
+        memset(x, 0, (size_t)reached * sizeof *x);
+        memset(band, 0, sizeof *band);
+    }
+    for (int k = 0; k < count; k++)
+        for (int l = 0; l < lines; l++) x[k][l] = from.at[(size_t)l * from.row + (size_t)k * from.step];
+    spread(x, reached);
+    for (int k = 0; k < reached; k++)
+        for (int l = 0; l < LANES; l++) most[l] = larger_magnitude(most[l], x[k][l]);
+    for (int k = 0; k < reached && is_right; k += 2)
+        for (int l = 0; l < LANES; l++) most[l] = larger_magnitude(most[l], x[k][l] + x[k + 1][l]);
+    for (int l = 0; l < LANES; l++) {
+        float m = float_of((uint32_t)most[l]);
+        if (!(m < 0x1p100f)) unable("a number became infinite");
+        factor[l] = m < 0x1p-100f ? 0 : 127 / m;
+        band->scale[l] = m < 0x1p-100f ? 0 : float_of((uint32_t)bits_of(m * float_of(0x3ab671d7)) & ~3u);
+    }
+    /* This rounds as `nearest` does, and the sum's lowest bits are the whole number. */
+    for (int k = 0; k < reached; k++)
+        for (int l = 0; l < LANES; l++) x[k][l] = x[k][l] * factor[l] + 12582912.0f;
+    for (int l = 0; l < lines; l++)
+        for (int k = 0; k < reached; k++) band->numbers[l][k] = (int16_t)(bits_of(x[k][l]) - 0x4b400000);
+}
+
+/* Adds the products of one left line's block with all lines of a right band. Their sums are exact in any order, so a
+ * compiler can compute many terms at a time. Behind `count` there are only zeros. */
+static inline void add_block(float *result, const int16_t *left, float scale, const struct band *right, int count)
+{
+    int32_t exact[LANES];
+    float scaled[LANES];
+    for (int l = 0; l < LANES; l++) {
+        int32_t total = 0;
+        for (int k = 0; k < count; k++) total += left[k] * right->numbers[l][k];
+        exact[l] = total;
+    }
+    for (int l = 0; l < LANES; l++) scaled[l] = (float)exact[l] * scale;
+    fuse_lanes(result, scaled, 1, right->scale, LANES);
+}
+
+/* Rounds all blocks of a matrix's lines from number `first` on, as many lines as a band holds. */
+static void round_lines(struct band *bands, struct view matrix, int first, int lines, int size, int is_right)
+{
+    for (int k = 0; k < size; k += BLOCK) {
+        struct view from = matrix;
+        from.at += (size_t)first * matrix.row + (size_t)k * matrix.step;
+        round_band(bands++, from, lines - first < LANES ? lines - first : LANES, size - k < BLOCK ? size - k : BLOCK,
+                   is_right);
+    }
+}
+
+/* This is `multiply` for the profile repro-int8. Block after block joins the sum by one rounding, without chunks. */
+static void multiply_rounded(float *out, size_t out_row, int rows, int columns, struct view a, struct view b, int size,
+                             int add)
+{
+    size_t blocks = ((size_t)size + BLOCK - 1) / BLOCK;
+    struct band *right = allocate(((uint64_t)(rows + LANES - 1) / LANES + 1) * blocks * sizeof *right);
+    struct band *left = right + blocks;
+    for (int i = 0; i < rows; i += LANES) round_lines(left + (size_t)(i / LANES) * blocks, a, i, rows, size, 0);
+    for (int j = 0; j < columns; j += LANES) {
+        size_t bytes = (size_t)(columns - j < LANES ? columns - j : LANES) * sizeof *out;
+        round_lines(right, b, j, columns, size, 1);
+        for (int i = 0; i < rows; i++) {
+            const struct band *band = left + (size_t)(i / LANES) * blocks;
+            float sum[LANES] = {0}, *result = out + (size_t)i * out_row + j;
+            if (add) memcpy(sum, result, bytes);
+            for (size_t k = 0; k < blocks; k++)
+                if ((size_t)size - k * BLOCK > SPREAD)
+                    add_block(sum, band[k].numbers[i % LANES], band[k].scale[i % LANES], right + k, BLOCK);
+                else
+                    add_block(sum, band[k].numbers[i % LANES], band[k].scale[i % LANES], right + k, SPREAD);
+            memcpy(result, sum, bytes);
+        }
+    }
+    free(right);
+}
+
 /* ---- 11  The model --------------------------------------------------------------------------------------------------
  *
  * The parameters are one long list of numbers, cut into tensors. A model of bytes is trained whole. Of a larger one,
@@ -3294,6 +3416,7 @@ struct matrix {
     float *weight, *gradient; /* [out][in]; the gradient only if it is trained */
     const uint8_t *whole;     /* in place of `weight`: its whole numbers in the file, .. */
     int type, paired;         /* .. their type, and whether its rows lie in pairs there */
+    int is_rounded;           /* Its products follow the profile repro-int8. */
     float *a, *a_gradient, *b, *b_gradient;
     float *thin; /* x A^T of the last forward pass, [rows][rank] */
 };
@@ -3541,7 +3664,7 @@ static struct whole whole_backward(const struct matrix *matrix)
     return whole;
 }
 
-static int whole_numbers; /* the run's profile is lesson-q8 */
+static enum { REPRO_FP32, LESSON_Q8, REPRO_INT8 } profile;
 
 static struct matrix frozen_matrix(const char *name, int out, int in, int paired)
 {
@@ -3553,10 +3676,11 @@ static struct matrix frozen_matrix(const char *name, int out, int in, int paired
     if (type == F32 && !paired && weights == end_of_floats)
         unable("it and its neighbour in the file count as one matrix, which this program doesn't do");
     end_of_floats = type == F32 && !paired ? weights + 4 * (size_t)out * (size_t)in : 0;
-    if (packing[type].numbers > 1 && whole_numbers) {
+    if (packing[type].numbers > 1 && profile == LESSON_Q8) {
         matrix.whole = weights, matrix.type = type, matrix.paired = paired;
         return matrix;
     }
+    matrix.is_rounded = profile == REPRO_INT8 && type != F32;
     matrix.weight = allocate((uint64_t)out * (uint64_t)in * sizeof *matrix.weight);
     for (int row = 0; row < out; row++)
         unpack_row(matrix.weight + (size_t)row * (size_t)in, weights, type, file_row(row, paired), in);
@@ -3579,6 +3703,7 @@ static struct matrix trained_matrix(int out, int in)
     struct matrix matrix;
     memset(&matrix, 0, sizeof matrix);
     matrix.out = out, matrix.in = in;
+    matrix.is_rounded = profile == REPRO_INT8;
     size_t at = add_tensor(out, in);
     matrix.weight = trained.now + at, matrix.gradient = trained.gradient + at;
     return matrix;
@@ -3686,6 +3811,7 @@ static struct {
     float *normed, *qkv, *mixed, *middle, *feed_normed, *gate_up, *gated; /* of one layer */
     float *d, *d_qkv, *d_mixed, *d_normed, *d_gate_up, *d_gated;
     float *weights, *d_weights; /* of attention, one window and head: [context][context] */
+    float *log_sums;            /* Fused attention keeps one for each window, head and position of a layer. */
     float *cosines, *sines, *logits;
     int *token, *target; /* target: -1 where nothing is learned */
     int untaught;        /* 1: the adapter is left out */
@@ -3721,6 +3847,7 @@ static void start_work(int batch)
         {&work.d_gated, rows * inner},
         {&work.weights, context * context},
         {&work.d_weights, context * context},
+        {&work.log_sums, rows * (uint64_t)model.heads},
         {&work.cosines, context * (uint64_t)head_half},
         {&work.sines, context * (uint64_t)head_half},
         {&work.logits, rows * (uint64_t)model.vocab},
@@ -3848,6 +3975,8 @@ static void multiply_forward(struct group *group, const float *x, float *out, in
         if (matrix->whole) {
             make_coarse(x, (size_t)matrix->in, rows, matrix->in, 63);
             multiply_whole(out, (size_t)out_row, whole_forward(matrix), matrix->in / 32, add);
+        } else if (matrix->is_rounded) {
+            multiply_rounded(out, (size_t)out_row, rows, matrix->out, input, weight, matrix->in, add);
         } else {
             multiply(out, (size_t)out_row, rows, matrix->out, input, weight, matrix->in, SUMMED, ALL, add);
         }
@@ -3873,12 +4002,17 @@ static void multiply_backward(struct group *group, const float *x, const float *
         if (matrix->whole) {
             make_coarse(d, (size_t)out_row, rows, matrix->out, 127);
             multiply_whole(d_x, in, whole_backward(matrix), SUMMED / 32, i > 0);
+        } else if (matrix->is_rounded) {
+            multiply_rounded(d_x, in, rows, matrix->in, gradient, weight, matrix->out, i > 0);
         } else {
             multiply(d_x, in, rows, matrix->in, gradient, weight, matrix->out, SUMMED, ALL, i > 0);
         }
         if (!matrix->gradient) continue;
         struct view turned = {d, 1, (size_t)out_row}, input = {x, 1, in};
-        multiply(matrix->gradient, in, matrix->out, matrix->in, turned, input, rows, chunk, ALL, 1);
+        if (matrix->is_rounded)
+            multiply_rounded(matrix->gradient, in, matrix->out, matrix->in, turned, input, rows, 1);
+        else
+            multiply(matrix->gradient, in, matrix->out, matrix->in, turned, input, rows, chunk, ALL, 1);
     }
     d = d_out;
     for (int i = 0; i < group->count; d += group->matrix[i++].out) {
@@ -3957,7 +4091,7 @@ static void rotate(float *qkv, float way)
 
 /* Where head `h` of a window has its queries, keys and values */
 struct head {
-    size_t window, q, k, v, mixed;
+    size_t window, q, k, v, mixed, log_sums;
 };
 
 static struct head find_head(int window, int h)
@@ -3965,44 +4099,66 @@ static struct head find_head(int window, int h)
     size_t first = (size_t)window * (size_t)model.context * (size_t)work.row,
            shared = (size_t)(h / (model.heads / model.key_heads));
     size_t size = (size_t)model.head, heads = (size_t)model.heads, keys = (size_t)model.key_heads;
-    struct head head = {first, first + (size_t)h * size, first + (heads + shared) * size,
+    struct head head = {first,
+                        first + (size_t)h * size,
+                        first + (heads + shared) * size,
                         first + (heads + keys + shared) * size,
-                        ((size_t)window * (size_t)model.context * heads + (size_t)h) * size};
+                        ((size_t)window * (size_t)model.context * heads + (size_t)h) * size,
+                        ((size_t)window * heads + (size_t)h) * (size_t)model.context};
     return head;
 }
 
-/* How much each position looks at each one before it: these weights are above 0, and their sum is 1. */
-static void find_weights_of_attention(struct head at_head)
+/* The profile repro-int8 computes the same attention in an order that needs less memory on a GPU. */
+static int is_fused(void)
 {
-    int context = model.context;
+    return profile == REPRO_INT8 && model.head <= 128 && !work.parent;
+}
+
+/* How much each position looks at each one before it: these weights are above 0, and their sum is 1. Fused attention
+ * divides by their sum only later: forward it gets that in `sums`, and on the way back it subtracts the logarithm. */
+static void find_weights_of_attention(struct head at_head, float *sums)
+{
+    int context = model.context, fused = is_fused();
     struct view q = {work.qkv + at_head.q, (size_t)work.row, 1}, k = {work.qkv + at_head.k, (size_t)work.row, 1};
-    float scale = 1 / root((float)model.head);
+    float scale = 1 / root((float)model.head), *log_sums = work.log_sums + at_head.log_sums;
     multiply(work.weights, (size_t)context, context, context, q, k, model.head, SUMMED, ALL, 0);
     for (int i = 0; i < context; i++) {
         float *row = work.weights + (size_t)i * (size_t)context, most = row[0] * scale;
         for (int j = 0; j <= i; j++) row[j] *= scale, most = row[j] > most ? row[j] : most;
-        for (int j = 0; j <= i; j++) row[j] = exponential(row[j] - most);
-        float sum = row_sum(row, 0, i + 1);
-        for (int j = 0; j <= i; j++) row[j] /= sum;
+        float less = fused && !sums ? log_sums[i] : most;
+        for (int j = 0; j <= i; j++) row[j] = exponential(row[j] - less);
+        if (!fused) {
+            float sum = row_sum(row, 0, i + 1);
+            for (int j = 0; j <= i; j++) row[j] /= sum;
+        } else if (sums) {
+            sums[i] = row_sum(row, 0, i + 1);
+            log_sums[i] = most + logarithm(sums[i]);
+        }
     }
 }
 
 static void attention_forward(void)
 {
     size_t context = (size_t)model.context, mixed_row = (size_t)(model.heads * model.head);
+    int fused = is_fused(), chunk = fused ? CHAINED : SUMMED;
+    float *sums = allocate(context * sizeof *sums);
     for (int window = 0; window < work.rows / model.context; window++)
         for (int h = 0; h < model.heads; h++) {
             struct head at_head = find_head(window, h);
             struct view weights = {work.weights, context, 1}, v = {work.qkv + at_head.v, 1, (size_t)work.row};
-            find_weights_of_attention(at_head);
-            multiply(work.mixed + at_head.mixed, mixed_row, model.context, model.head, weights, v, model.context,
-                     SUMMED, UP_TO, 0);
+            float *mixed = work.mixed + at_head.mixed;
+            find_weights_of_attention(at_head, sums);
+            multiply(mixed, mixed_row, model.context, model.head, weights, v, model.context, chunk, UP_TO, 0);
+            for (size_t i = 0; i < context && fused; i++, mixed += mixed_row)
+                for (int j = 0; j < model.head; j++) mixed[j] /= sums[i];
         }
+    free(sums);
 }
 
 static void attention_backward(void)
 {
     int context = model.context, size = model.head, share = model.heads / model.key_heads;
+    int fused = is_fused(), chunk = fused ? CHAINED : SUMMED;
     size_t row = (size_t)work.row, mixed_row = (size_t)(model.heads * size);
     float scale = 1 / root((float)size);
     for (int window = 0; window < work.rows / context; window++)
@@ -4011,19 +4167,21 @@ static void attention_backward(void)
             struct view weights = {work.weights, 1, (size_t)context},
                         d_mixed = {work.d_mixed + at_head.mixed, mixed_row, 1};
             struct view d_columns = {d_mixed.at, 1, mixed_row}, v = {work.qkv + at_head.v, row, 1};
-            find_weights_of_attention(at_head);
-            multiply(work.d_qkv + at_head.v, row, context, size, weights, d_columns, context, SUMMED, FROM_ON,
+            find_weights_of_attention(at_head, 0);
+            multiply(work.d_qkv + at_head.v, row, context, size, weights, d_columns, context, chunk, FROM_ON,
                      h % share > 0);
             multiply(work.d_weights, (size_t)context, context, context, d_mixed, v, size, SUMMED, ALL, 0);
             for (int i = 0; i < context; i++) {
                 const float *p = work.weights + (size_t)i * (size_t)context;
-                float *d = work.d_weights + (size_t)i * (size_t)context, mean = row_sum(p, d, i + 1);
+                size_t at = at_head.mixed + (size_t)i * mixed_row;
+                float *d = work.d_weights + (size_t)i * (size_t)context;
+                float mean = fused ? row_sum(work.d_mixed + at, work.mixed + at, size) : row_sum(p, d, i + 1);
                 for (int j = 0; j <= i; j++) d[j] = p[j] * (d[j] - mean) * scale;
             }
             struct view d = {work.d_weights, (size_t)context, 1}, d_turned = {work.d_weights, 1, (size_t)context};
             struct view k = {work.qkv + at_head.k, 1, row}, q = {work.qkv + at_head.q, 1, row};
-            multiply(work.d_qkv + at_head.q, row, context, size, d, k, context, SUMMED, UP_TO, 0);
-            multiply(work.d_qkv + at_head.k, row, context, size, d_turned, q, context, SUMMED, FROM_ON, h % share > 0);
+            multiply(work.d_qkv + at_head.q, row, context, size, d, k, context, chunk, UP_TO, 0);
+            multiply(work.d_qkv + at_head.k, row, context, size, d_turned, q, context, chunk, FROM_ON, h % share > 0);
         }
 }
 
@@ -4805,8 +4963,15 @@ static void check_replayable(const char *name)
 {
     static const char repro[] = "393f0996bb2ee6516652b759ec32493a4a67f50be1643d9abf70f2c58361a0d1";
     static const char lesson[] = "2ec03f4e98a83b42b9926229b9ae3e269ec8f4076fd3b06d5192a4b251653ccd";
-    whole_numbers = !strcmp(hex(run.rules, 32), lesson);
-    if (!whole_numbers && strcmp(hex(run.rules, 32), repro)) unable("the run's arithmetic has other rules");
+    static const char int8[] = "80da0562cf76646c19ec16404ceca4a785b32119a7677e65c45d1dafe1b02576";
+    if (!strcmp(hex(run.rules, 32), repro))
+        profile = REPRO_FP32;
+    else if (!strcmp(hex(run.rules, 32), lesson))
+        profile = LESSON_Q8;
+    else if (!strcmp(hex(run.rules, 32), int8))
+        profile = REPRO_INT8;
+    else
+        unable("the run's arithmetic has other rules");
     if (run.private_data) unable("its text never left %s's machine", name);
     if (model.version > 2) unable("its model has parts that this program lacks");
     if (model.biases || model.head_norms) unable("this program doesn't know biases and norms of heads (Qwen)");
