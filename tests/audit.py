@@ -4,11 +4,12 @@
 
 It trains a tiny model on two peers of its own on the loopback, exports the record, compiles audit.c, and expects the same
 verdict from both programs. Then it flips single bits of the record. Every second time it also writes the record's checksums
-anew, as somebody would who wants to hide the change.
+anew, as somebody would who wants to hide the change. Runs of other shapes and profiles must replay, too.
 """
 
 import argparse
 import hashlib
+import itertools
 import json
 import os
 import random
@@ -20,6 +21,13 @@ from collections.abc import Callable
 from pathlib import Path
 
 MODEL = "layers = 1\nwidth = 16\nheads = 2\ninner = 24\ncontext = 16\nbatch = 2\ntied = yes\n"
+DEFAULT_PROFILE = "repro-int8"
+# Models and their steps. The first has 1,150 rows a step, and no size is a multiple of a block. The second has windows
+# longer than a chunk; 8 bits hide a sum in another order, until some steps have made the difference grow.
+SHAPES = (
+    ("layers = 1\nwidth = 136\nheads = 2\ninner = 150\ncontext = 50\nbatch = 23\ntied = no\n", 2),
+    ("layers = 1\nwidth = 12\nheads = 2\ninner = 20\ncontext = 700\nbatch = 1\ntied = yes\n", 6),
+)
 # RFC 8032, section 7.1: key, signature, message
 SIGNED = (
     (
@@ -150,6 +158,30 @@ def make_record(mycel: Path, folder: Path) -> Path:
     return record
 
 
+def check_profiles(mycel: Path, audit: Path, folder: Path) -> None:
+    """A peer alone trains each shape in both profiles for models of bytes, and audit comes to the same bits."""
+    peer = mycel, "--home", folder / "cleo"
+    text, model = folder / "numbers", folder / "shape"
+    text.write_text(" ".join(map(str, range(3000))))
+    run(*peer, "init", "alone", "--name", "cleo", "--listen", "127.0.0.1:0")
+    try:
+        run(*peer, "up", "--detach", "--no-lan", "--rest", "never")
+        for number, ((shape, steps), profile) in enumerate(itertools.product(SHAPES, (DEFAULT_PROFILE, "repro-fp32"))):
+            name = f"shape{number}"
+            model.write_text(shape)
+            words = ["--rounds", "1", "--inner-steps", str(steps), "--name", name]
+            if profile != DEFAULT_PROFILE:
+                words += ["--profile", profile]
+            run(*peer, "train", "--data", text, "--model", model, *words, "-q")
+            if (chosen := json.loads(run(*peer, "record", "show", name, "--json"))["profile"]) != profile:
+                sys.exit(f"the run has the profile {chosen}, and not {profile}")
+            run(*peer, "record", "export", name, "-o", folder / name, "-q")
+            if "The same bits" not in (said := run(audit, folder / name)):
+                sys.exit(f"audit computed nothing again in {profile}:\n{said}")
+    finally:
+        subprocess.run([*peer, "down"], capture_output=True, timeout=60, check=False)
+
+
 def write_sum(record: Path, file: Path) -> None:
     """Writes a file's line in SHA256SUMS anew."""
     name = str(file.relative_to(record))
@@ -210,6 +242,8 @@ def main() -> None:
         run(*options.cc.split(), SOURCE, "-o", audit)
         check_vectors(options.cc.split(), folder)
         check_receipt(audit, folder)
+        if not options.record:
+            check_profiles(options.mycel.resolve(), audit, folder)
         record = options.record or make_record(options.mycel.resolve(), folder)
         run(options.mycel, "record", "verify", record, "--replay")
         said = run(audit, record)

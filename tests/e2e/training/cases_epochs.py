@@ -32,13 +32,19 @@ def epochs_and_packed_rows_replay(world: World) -> None:
     rows, audit = table(world, peer), build_audit(world)
     # 49 windows, 24 a round: the last round has one for the second member, and none for the first.
     text = ("--model", world.file("bytes.ini", BYTES), "--raw", "--data", world.file("text.txt", sentences(900)[:866]))
+    plain = ("--model", "tiny", "--data", world.file("plain.txt", sentences(9000)), "--context", "50")
+    whole = ("--rounds", "1", "--inner-steps", "2", "--full")
     kinds = [(*rows, "--epochs", "2", "--inner-steps", "3", "--audits", "30"),
              (*rows, "--epochs", "3", "--inner-steps", "2", "--batch", "5", "--full", "--seed", "2"),
              (*rows, "--rounds", "2", "--inner-steps", "2", "--audits", "0"),
+             (*rows, *whole, "--batch", "9"),  # A step has three passes.
+             (*plain, *whole, "--batch", "13"),
              (*text, "--epochs", "1", "--inner-steps", "4", "--seed", "2")]
+    profiles = ["lesson-q8", "repro-fp32", "lesson-q8", "repro-int8", "repro-int8", "repro-fp32"]
     for number, words in enumerate(kinds):
         (plan, _), record = train(peer, *words), world.path(f"record{number}")
-        equal(plan["packed"], "tiny" in words, f"packed rows with {words}")
+        equal(plan["packed"], "--held-out" in words, f"packed rows with {words}")
+        equal(plan["profile"], profiles[number], f"the profile with {words}")
         until(lambda run=plan["run"]: other.closed(run).get("state") == "done", "the other member has the end")
         if number == 0:  # whoever audited or stopped early, a step of one window read each window once
             expect(peer.show(plan["run"])["tokens"] >= plan["read_tokens"], "nothing is left unread")

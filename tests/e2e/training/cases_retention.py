@@ -1,13 +1,34 @@
 """Lessons with retention: a mesh trains them, anybody replays them, and older members get runs without it."""
 import subprocess
 
-from harness import World, case, equal, expect, until
+from harness import Peer, World, case, equal, expect, sentences, until
 from support.llm.retention import prepare, train
 from support.llm.training import add_model
 from support.records import build_audit
 
 COVERS = ("llm/model", "llm/node/train")
 MAIN_CASES = ()
+
+
+def check_adapters_in_int8(world: World, peer: Peer, audit: str, lesson: str) -> None:
+    """Adapters in repro-int8 replay in audit.c. Heads of 128 numbers have fused attention, and wider ones don't."""
+    peer.run("data", "add", lesson, "--name", "lesson")
+    peer.run("data", "add", world.file("text.txt", sentences(9000)), "--name", "text")
+    for head in (128, 144):
+        add_model(world, peer, f"head{head}", layers=1, width=2 * head, heads=2, kv_heads=1, inner=32)
+    for model in ("tiny", "mixed", "head128", "head144"):
+        retains = model == "tiny"
+        fields = {"data": "lesson", "inner_steps": 5} if retains else {"data": "text", "inner_steps": 2}
+        answer = peer.ask("train", model=model, profile="repro-int8", general=retains, context=64, batch=3, rounds=1,
+                          detach=True, **fields)
+        expect(answer and answer["exit"] == 0, f"the request for {model}: {answer}")
+        run, record = answer["run"], world.path(f"int8-{model}")
+        until(lambda run=run: peer.closed(run).get("state") == "done", f"the run of {model} is done")
+        shown = peer.show(run)
+        equal((shown["profile"], shown["retention"]), ("repro-int8", retains), f"profile and retention of {model}")
+        peer.run("record", "export", run, "-o", record)
+        said = subprocess.run([audit, record], capture_output=True, text=True, check=False, timeout=120)
+        expect("The same bits" in said.stdout, f"audit.c on {model}, by repro-int8: {said.stdout}{said.stderr}")
 
 
 @case
@@ -35,6 +56,7 @@ def a_lesson_with_retention_replays(world: World) -> None:
         peer.run("record", "export", plan["run"], "-o", world.path(profile))
         said = subprocess.run([audit, world.path(profile)], capture_output=True, text=True, check=False, timeout=120)
         expect("The same bits" in said.stdout, f"audit.c on weights of 4 to 6 bits, by {profile}: {said.stdout}{said.stderr}")
+    check_adapters_in_int8(world, peer, audit, words[3])
 
 
 @case
