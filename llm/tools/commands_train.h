@@ -22,10 +22,10 @@ static const char train_help[] =
     "with --no-general at " DEFAULT_OF(LESSON_RATE) ".\n"
     "With --epochs, the peers divide the data among themselves, and each row is read once an epoch; an existing model "
     "takes " DEFAULT_OF(LESSON_STEPS) " steps a round, on a single peer " DEFAULT_OF(LESSON_STEPS_ALONE) ".\n"
-    "Profiles: repro-fp32 gives the same bits on every device. So does lesson-q8, which trains adapters faster and is "
-    "their default. fast-bf16 lets GPUs use bfloat16, and can't be verified.\n"
-    "With the same --seed and number of peers, repro-fp32 gives the same parameters, bit for bit. So with --seed "
-    "adapters use it by default, faster peers don't get larger batches of an existing model, and no peer skips "
+    "Profiles: repro-int8, the default, multiplies in 8 bits and gives the same bits on every device. So do lesson-q8, "
+    "the default of adapters, and the slower repro-fp32. fast-bf16 lets GPUs use bfloat16, and can't be verified.\n"
+    "The same --seed and number of peers give the same parameters in every release, bit for bit. So with --seed "
+    "the default is repro-fp32, faster peers don't get larger batches of an existing model, and no peer skips "
     "training for an audit, unless you set --audits. A seed also keeps the method of earlier releases, which learns "
     "less; the plan says what is off. With --keep-defaults, only what depends on the peers' speed is off.";
 // clang-format on
@@ -67,7 +67,7 @@ static const struct flag train_flags[] = {
      false},
     {"audits", 0, FLAG_NUMBER, "PERCENT",
      "rounds in which a peer audits (" DEFAULT_OF(AUDITS_PERCENT) "; with --seed 0)", false},
-    {"profile", 0, FLAG_CHOICE, "repro-fp32|fast-bf16|lesson-q8", "same bits everywhere, or fast on GPUs", false},
+    {"profile", 0, FLAG_CHOICE, "repro-int8|repro-fp32|fast-bf16|lesson-q8", "the arithmetic of training", false},
     {"weight", 0, FLAG_NUMBER, "N", "share of time, relative to your other runs " USUAL(RUN_WEIGHT), false},
     {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
     {"propose", 0, FLAG_SWITCH, NULL, "start only after a majority vote (mycel council)", false},

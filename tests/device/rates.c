@@ -15,6 +15,7 @@
 
 #include "device/parts.h"
 #include "llm/hip/gpu/gpu.h"
+#include "hip/check_log.h"
 #include "llm/model/synthetic.h"
 #include "llm/model/trainer.h"
 
@@ -303,6 +304,7 @@ static void step(struct place *p)
     uint8_t *text = malloc(size);
     assert_non_null(text);
     for (size_t i = 0; i < size; i++) text[i] = (uint8_t)("the quick brown fox "[i % 20] + (i % 7 == 0));
+    hip_checks_assume_tested(true);  // so that repro-int8 uses matrix units
     steps_of(p, p->emulated ? &tiny : &large, &hyper, text, size);
     free(text);
 }

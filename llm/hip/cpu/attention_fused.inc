@@ -6,6 +6,7 @@ enum {
     FUSED_ROWS = W == 16 ? 8 : 4,  // of a register tile, which is TILE_COLUMNS wide
     FUSED_QUERIES = 32,
     FUSED_KEYS = 64,
+    FUSED_PITCH = HIP_MAX_CONTEXT + 16,  // of the forward pass's rows of scores
     FUSED_HEAD = HIP_MAX_CONTEXT * HIP_FUSED_HEAD_DIM,  // floats
     FUSED_BLOCK = FUSED_QUERIES * HIP_FUSED_HEAD_DIM,
 };
@@ -14,7 +15,7 @@ enum {
 struct fused_scratch {
     float q[FUSED_BLOCK], dy[FUSED_BLOCK], sums[FUSED_BLOCK];
     float g[FUSED_QUERIES * FUSED_KEYS];
-    float scores[FUSED_QUERIES * (HIP_MAX_CONTEXT + 16)];
+    float scores[FUSED_QUERIES * FUSED_PITCH];
     float k_panels[FUSED_HEAD], v_panels[FUSED_HEAD];
     float rows[FUSED_HEAD];  // the values, or for the gradient the keys
     float dk[FUSED_HEAD], dv[FUSED_HEAD];
@@ -91,7 +92,7 @@ static void fused_scores(const struct fused_block *b, const float *a, const floa
 }
 
 // sums[i, :] goes on over the keys j with weights[i, j - keys.from] * x[j, :].
-static void fused_sum_keys(const struct fused_block *b, const float *weights, size_t ld, const float *x,
+INLINE void fused_sum_keys(const struct fused_block *b, const float *weights, size_t ld, const float *x,
                            struct cpu_range keys, float *sums)
 {
     for (size_t d = 0; d < b->pitch; d += TILE_COLUMNS) {
@@ -148,7 +149,7 @@ static void fused_block_forward(const struct hip_attention *a, const struct fuse
     const size_t row = head / a->heads * a->context;
     const size_t h = head % a->heads;
     const size_t ldy = (size_t)a->heads * b->dim;
-    const size_t ld = cpu_round_up(a->context, FUSED_KEYS) + 16;
+    const size_t ld = FUSED_PITCH;
     const struct cpu_range keys = fused_keys(b);
     float totals[FUSED_QUERIES];
     fused_copy_queries(b, a->q + row * a->ldq + h * b->dim, a->ldq, s->q);

@@ -16,14 +16,16 @@ enum {
 INLINE vi add_products(vi sum, vi a, vi b)
 {
 #if W == 16 && defined(__AVX512VNNI__)
-    return _mm512_dpbusd_epi32(sum, a, b);
+    sum = _mm512_dpbusd_epi32(sum, a, b);
+    __asm__ volatile("" : "+v"(sum));  // keeps the compiler from reordering sums, for which it lacks registers
+    return sum;
 #elif W == 16
     sum = vi_add(sum, _mm512_madd_epi16(_mm512_maddubs_epi16(a, b), _mm512_set1_epi16(1)));
-    __asm__("" : "+v"(sum));  // keeps the compiler from reordering sums, for which it lacks registers
+    __asm__ volatile("" : "+v"(sum));
     return sum;
 #elif W == 8
     sum = vi_add(sum, _mm256_madd_epi16(_mm256_maddubs_epi16(a, b), _mm256_set1_epi16(1)));
-    __asm__("" : "+x"(sum));
+    __asm__ volatile("" : "+x"(sum));
     return sum;
 #elif W == 4 && defined(__ARM_FEATURE_DOTPROD)
     return vdotq_s32(sum, vreinterpretq_s8_s32(b), vreinterpretq_s8_s32(a));
@@ -56,19 +58,20 @@ INLINE void add_block(const struct tile *t, size_t block, vf (*totals)[VECTORS])
         lines[v] = t->b_line + v * W % INT8_LINES;
         for (size_t r = 0; r < ROWS; r++) sums[r][v] = vi_load(b[v]->starts + lines[v]);
     }
+    const uint32_t *rows = &a->words[0][0] + t->a_line;
 #pragma clang loop unroll_count(4)
-    for (size_t k = 0; k < INT8_WORDS; k++) {
+    for (size_t k = 0; k < INT8_WORDS; k++, rows += INT8_LINES) {
         vi columns[VECTORS];
         for (size_t v = 0; v < VECTORS; v++) columns[v] = vi_load(b[v]->words[k] + lines[v]);
 #pragma clang loop unroll(full)
         for (size_t r = 0; r < ROWS; r++) {
-            const vi row = vi_set((int32_t)a->words[k][t->a_line + r]);
+            const vi row = vi_set((int32_t)rows[r]);
             for (size_t v = 0; v < VECTORS; v++) sums[r][v] = add_products(sums[r][v], row, columns[v]);
         }
     }
 #pragma clang loop unroll(full)
     for (size_t r = 0; r < ROWS; r++) {
-        const vf scale = v_set(a->scales[t->a_line + r]);
+        const vf scale = v_set((a->scales + t->a_line)[r]);
         for (size_t v = 0; v < VECTORS; v++)
             totals[r][v] = v_fma(v_mul(v_convert(sums[r][v]), scale), v_load(b[v]->scales + lines[v]), totals[r][v]);
     }

@@ -8,7 +8,7 @@ RIVALS=$SHARE/bench/rivals
 PEER=(mycel --home "$PWD/peer")
 # The models of tests/device/rates.c.
 read -r LAYERS WIDTH HEADS INNER CONTEXT BATCH <<<"$(size "1 16 2 24 16 2" "12 768 12 2560 1024 16")"
-read -r RANK LORA_CONTEXT LORA_BATCH <<<"$(size "2 16 1" "8 512 8")"
+read -r RANK LORA_CONTEXT LORA_BATCH <<<"$(size "2 16 1" "8 512 16")"
 
 # report_rival NAME TITLE TOKENS OURS SCRIPT WORD...: TOKENS are those of a step, and OURS is mycel's rate.
 report_rival() {
@@ -30,40 +30,57 @@ read_step_rate() {
 
 report_training() {
     local profile way exact
-    table "a step of $LAYERS layers of width $WIDTH" tokens/s "speed-up of \`repro-fp32\`"
+    table "a step of $LAYERS layers of width $WIDTH" tokens/s "speed-up of \`repro-int8\`"
     step step 240 test-device rates step_rates || row mycel "$(step_failed step)" ""
-    for profile in repro-fp32 fast-bf16; do row "mycel, \`$profile\`" "$(read_step_rate $profile)" ""; done
-    exact=$(read_step_rate repro-fp32)
+    for profile in repro-int8 repro-fp32 fast-bf16; do row "mycel, \`$profile\`" "$(read_step_rate $profile)" ""; done
+    exact=$(read_step_rate repro-int8)
     for way in "eager fp32" "eager bf16" "compiled bf16"; do
         report_rival "torch-${way// /-}" "PyTorch, $way" $((CONTEXT * BATCH)) "$exact" "$RIVALS/step_torch.py" \
             "$LAYERS" "$WIDTH" "$HEADS" "$INNER" "$CONTEXT" "$BATCH" 2 "${way% *}" "$device" "${way#* }"
     done
 }
 
+# Training uses a GPU's matrix units only after this test. A failed one is in the part `bits`.
+test_gpu() {
+    step hw-test 400 "${PEER[@]}" hw --test -q || true
+}
+
 start_peer_with_model() {
     step start 240 python3 "$FIGURES/random_model.py" model "$(size tiny usual)" "$device" &&
         step start 60 "${PEER[@]}" init check --name peer "${LISTEN[@]}" &&
-        "$(size start_preferring_gpu start_with_gpu)" peer &&
+        "$(size true test_gpu)" && "$(size start_preferring_gpu start_with_gpu)" peer &&
         step start 300 "${PEER[@]}" model add model --name random --weights q8_0
 }
 
-# The last round's rate counts, since the first one uploads the model.
-measure_lora() {
-    if ! step lora 300 "${PEER[@]}" train --model random --data "$SHARE/text.txt" --lora "$RANK" --context "$LORA_CONTEXT" \
-        --batch "$LORA_BATCH" --rounds 2 --inner-steps "$(size 1 5)" --no-general --no-search --name lora; then
-        step_failed lora
+# measure_round NAME STEPS WORD...: the rate of a run's second round, since the first one uploads the model.
+measure_round() {
+    local name=$1 steps=$2
+    shift 2
+    if ! step "$name" 300 "${PEER[@]}" train --data "$SHARE/text.txt" --rounds 2 --inner-steps "$steps" --name "$name" "$@"; then
+        step_failed "$name"
     elif ! has_trained_on_gpu_alone peer; then
         failed "the processor trained in the GPU's place"
     else
-        calculate "$("${PEER[@]}" runs show lora --round 2 --json | field tokens_per_s)"
+        calculate "$("${PEER[@]}" runs show "$name" --round 2 --json | field tokens_per_s)"
     fi
 }
 
-report_lora() {
+report_round() {
     local rate
-    table "LoRA on $(<model/title)" tokens/s "mycel's speed-up"
-    rate=$(measure_lora)
-    row "mycel, \`lesson-q8\`, a whole round" "$rate" ""
+    printf '%s = %s\n' layers "$LAYERS" width "$WIDTH" heads "$HEADS" inner "$INNER" context "$CONTEXT" batch "$BATCH" >shape.txt
+    table "a whole round of that model" tokens/s "share of its steps' rate"
+    rate=$(measure_round round "$(size 1 100)" --model shape.txt)
+    row "mycel, \`repro-int8\`" "$rate" "$(ratio "$rate" "$(read_step_rate repro-int8)")"
+}
+
+report_lora() {
+    local profile rate
+    table "LoRA on $(<model/title)" tokens/s "speed-up of \`repro-int8\`"
+    for profile in lesson-q8 repro-int8; do
+        rate=$(measure_round "lora-$profile" "$(size 1 5)" --model random --lora "$RANK" --context "$LORA_CONTEXT" \
+            --batch "$LORA_BATCH" --no-general --no-search --profile "$profile")
+        row "mycel, \`$profile\`, a whole round" "$rate" ""
+    done
     if has_modules peft; then
         report_rival peft "PEFT, eager bf16" $((LORA_CONTEXT * LORA_BATCH)) "$rate" "$RIVALS/lora_torch.py" \
             model "$RANK" "$LORA_CONTEXT" "$LORA_BATCH" 2 eager "$device" bf16
@@ -100,6 +117,8 @@ say ""
 if [ -z "$device" ] || ! has_modules transformers; then
     say "LoRA and serving are $(left_out "their model needs PyTorch and transformers.") \`hw --test\` has such figures, too."
 elif start_peer_with_model; then
+    report_round
+    say ""
     report_lora
     say ""
     report_serving

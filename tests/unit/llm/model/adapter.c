@@ -101,7 +101,7 @@ static void agrees_with_differences(const struct model_config *c)
     if (c->form.norms == NORMS_AROUND) frozen_more(&f);
     some_tokens(tokens, BATCH * (CONTEXT + 1), VOCAB);
     float *params = some_adapter(c);
-    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}, NULL};
+    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS, false}, NULL};
     struct outcome o = gradient_of(c, &f, params, tokens, way);
     double *exact = malloc(o.elements * sizeof *exact), mean = 0;
     for (uint64_t i = 0; i < o.elements; i++) exact[i] = (double)params[i];
@@ -160,7 +160,7 @@ static void rows_without_a_target_change_nothing(void **state)
     struct model_config one = config, two = config;
     uint32_t tokens[2 * (CONTEXT + 1)];
     struct frozen f;
-    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}, NULL};
+    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS, false}, NULL};
     one.batch = 1;
     two.batch = 2;
     frozen_open(&f);
@@ -199,7 +199,7 @@ static void all_parameters_agree_with_differences(void **state)
     model_views_point(&views, &c, params);
     f.weights = views.weights;
     memcpy(f.layers, views.weights.layers, LAYERS * sizeof *f.layers);
-    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}, NULL};
+    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS, false}, NULL};
     struct outcome o = gradient_of(&c, &f, params, tokens, way);
     for (uint32_t i = 0; i < tensors_count(&c); i++) {
         const struct tensor t = tensors_at(&c, i);
@@ -231,14 +231,14 @@ static void same_bits(const struct model_config *c, const struct frozen *f)
     uint32_t tokens[8 * 129];
     some_tokens(tokens, 8 * 129, VOCAB);
     float *params = some_adapter(c);
-    const struct model_plan usual = {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS};
+    const struct model_plan usual = {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS, false};
     struct outcome first = {0};
     const struct way ways[] = {{1, HIP_ISA_PORTABLE, usual, NULL},
-                               {2, HIP_ISA_PORTABLE, {1024, KEEPS_INPUT}, NULL},
-                               {1, HIP_ISA_AVX2, {8192, KEEPS_ALL}, NULL},
+                               {2, HIP_ISA_PORTABLE, {1024, KEEPS_INPUT, false}, NULL},
+                               {1, HIP_ISA_AVX2, {8192, KEEPS_ALL, false}, NULL},
                                {3, HIP_ISA_AVX2, usual, NULL},
                                {2, HIP_ISA_AVX512, usual, NULL},
-                               {1, HIP_ISA_AVX512, {1024, KEEPS_INPUT}, NULL},
+                               {1, HIP_ISA_AVX512, {1024, KEEPS_INPUT, false}, NULL},
                                {2, HIP_ISA_NEON, usual, NULL}};
     for (size_t i = 0; i < sizeof ways / sizeof ways[0]; i++) {
         if (!hip_isa_built(ways[i].isa)) continue;
@@ -303,7 +303,7 @@ static void frozen_factors_lie_beside_the_vector(void **state)
             memcpy(params + second.adapter[p].b, whole + all.adapter[p].b, (size_t)rows * RANK * sizeof *whole);
         }
     }
-    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}, NULL};
+    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS, false}, NULL};
     struct outcome wanted = gradient_of(&c, &f, whole, tokens, way), got = gradient_of(&half, &f, params, tokens, way);
     assert_memory_equal(wanted.losses, got.losses, BATCH * CONTEXT * sizeof *got.losses);
     assert_int_equal(2 * tensors_count(&half), tensors_count(&c));
@@ -343,7 +343,7 @@ static const uint32_t apart[PACKED_ROWS][PACKED + 1] = {
 static void packed_as_apart(struct model_config c, const struct frozen *f, uint32_t copies)
 {
     uint32_t rows[PACKED_ROWS][PACKED + 1], windows[PACKED_WINDOWS][PACKED + 1];
-    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}, NULL};
+    const struct way way = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS, false}, NULL};
     for (uint32_t i = 0; i < PACKED_ROWS; i++)
         for (uint32_t k = 0; k <= PACKED; k++) rows[i][k] = apart[i][k] ? apart[i][k] : R(0);
     for (uint32_t i = 0; i < 2 * copies; i++) memcpy(windows[i], two_windows[i % 2], sizeof *windows);
@@ -410,7 +410,7 @@ static void same_bits_on(const char *gpu, struct model_plan plan, const struct m
     some_tokens(tokens, 8 * 129, VOCAB);
     if (packs) memcpy(tokens, two_windows, sizeof two_windows);
     float *params = some_adapter(c);
-    const struct way cpu = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS}, NULL};
+    const struct way cpu = {1, HIP_ISA_AUTO, {MODEL_ADAPTER_ROWS, KEEPS_PRODUCTS, false}, NULL};
     struct outcome wanted = gradient_of(c, f, params, tokens, cpu);
     struct outcome got = gradient_of(c, f, params, tokens, (struct way){1, HIP_ISA_AUTO, plan, gpu});
     if (memcmp(wanted.losses, got.losses, (size_t)c->batch * c->context * sizeof *got.losses))

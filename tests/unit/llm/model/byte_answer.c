@@ -57,7 +57,7 @@ struct fixture {
 static void fixture_open(struct fixture *f)
 {
     const uint64_t elements = tensors_elements(&tiny);
-    const struct model_plan plan = {MODEL_PASS_ROWS, KEEPS_ALL};
+    const struct model_plan plan = {MODEL_PASS_ROWS, KEEPS_ALL, false};
     f->numbers = malloc(elements * sizeof *f->numbers);
     assert_non_null(f->numbers);
     tensors_init(&tiny, 5, f->numbers);
