@@ -356,7 +356,9 @@ static bool run_base(struct contest *c)
     char why[CONFIG_WHY_SIZE] = "";
     struct trainer *trainer = NULL;
     float *params = calloc(c->elements, sizeof *params);
-    enum core_err err = params ? trainer_open(&trainer, c->device, &c->config, c->frozen, HIP_PROFILE_REPRO_FP32, 0, why) : CORE_ERR_NO_MEMORY;
+    enum core_err err = params
+                            ? trainer_open(&trainer, c->device, &c->config, c->frozen, HIP_PROFILE_REPRO_FP32, 0, why)
+                            : CORE_ERR_NO_MEMORY;
     if (!err) err = trainer_evaluate(trainer, params, &c->data, BASE_WINDOWS, NULL, NULL, &before);
     trainer_close(trainer);
     free(params);

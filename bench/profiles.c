@@ -73,7 +73,8 @@ static enum core_err train(struct study *s, uint64_t seed, enum hip_profile prof
     tensors_init(c, seed, s->params);
     inner_state_reset(&s->state);
     if (s->momentum) memset(s->momentum, 0, s->elements * sizeof *s->momentum);
-    enum core_err err = s->setting->start == FROM_WHOLE ? merged_begin(s->base.base, c, s->params, s->why) : CORE_ERR_OK;
+    enum core_err err =
+        s->setting->start == FROM_WHOLE ? merged_begin(s->base.base, c, s->params, s->why) : CORE_ERR_OK;
     for (uint32_t i = 0; i < QUARTERS && !err; i++) {
         trainer_set_profile(s->trainer, profile);
         for (; task.first_step < (uint64_t)(i + 1) * quarter && !err; task.first_step += task.steps) {

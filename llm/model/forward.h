@@ -43,7 +43,7 @@ struct forward {
     const struct hip_place *places;
     forward_observer *observe;  // or NULL
     void *observe_context;
-    const struct row_tree *tree;  // the rows of the only span are its nodes; NULL: spans have texts
+    const struct row_tree *tree;       // the rows of the only span are its nodes; NULL: spans have texts
     const struct int8_operands *int8;  // for trained matrices in repro-int8 (llm/model/int8_linear.h); else NULL
 };
 

@@ -8,7 +8,7 @@
 
 // Device memory for rounded operands.
 struct int8_operands {
-    char *matrices;                     // of each layer, then the head; each by its rows, then by its columns
+    char *matrices;                   // of each layer, then the head; each by its rows, then by its columns
     void *rows, *gradients, *inputs;  // scratch: any rows of a pass, and the columns of both operands of dW
 };
 

@@ -48,9 +48,9 @@ struct model {
     enum workspace_keeps keeps;
     bool int8;
     struct int8_operands operands;  // if that, and unless there is an adapter
-    uint32_t sequences;  // sequences of one pass
-    uint32_t head_rows;  // rows of logits computed at once
-    void *memory;        // the device allocation that contains all buffers below
+    uint32_t sequences;             // sequences of one pass
+    uint32_t head_rows;             // rows of logits computed at once
+    void *memory;                   // the device allocation that contains all buffers below
     struct layer_activations common, *layers;
     struct head_activations head;        // its logits are overwritten by their gradient
     int32_t *tokens, *targets;           // [batch * context]

@@ -213,9 +213,9 @@ enum core_err trainer_open(struct trainer **out, struct hip_device *device, cons
     if (err) {
         char said[HIP_WHY_SIZE];
         hip_device_why(device, said, sizeof said);
-        snprintf(why, CONFIG_WHY_SIZE,
-                 "out of memory: cannot allocate the %llu MiB that model %s needs to train%s%.120s",
-                 (unsigned long long)(trainer_memory(config, profile) >> 20) + 1, config->name, said[0] ? ": " : "", said);
+        snprintf(
+            why, CONFIG_WHY_SIZE, "out of memory: cannot allocate the %llu MiB that model %s needs to train%s%.120s",
+            (unsigned long long)(trainer_memory(config, profile) >> 20) + 1, config->name, said[0] ? ": " : "", said);
         trainer_close(t);
         return err;
     }

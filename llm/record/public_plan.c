@@ -14,7 +14,8 @@ uint64_t public_model_bytes(const struct run_spec *training)
 uint64_t public_memory_bytes(const struct run_spec *training, bool is_steward)
 {
     const struct model_config *model = spec_model(training);
-    const uint64_t trainer = trainer_memory(model, spec_profile(training)) + subspace_memory(model, spec_retention(training)->directions);
+    const uint64_t trainer =
+        trainer_memory(model, spec_profile(training)) + subspace_memory(model, spec_retention(training)->directions);
     // An update and a step have one byte a parameter. A steward also has a second model, and a sum of two bytes.
     const uint64_t guest = trainer + public_model_bytes(training) + 2 * training->elements;
     return is_steward ? guest + public_model_bytes(training) + 2 * training->elements : guest;

@@ -15,7 +15,7 @@ struct llm_gpu {
     struct hip_device device;
     struct gpu_device gpu;  // it has no error between two calls of the backend: `why` and the streams take them
     struct gpu_module module;
-    struct gpu_function *functions[GPU_KERNEL_COUNT];   // the two for matrix units are NULL without them
+    struct gpu_function *functions[GPU_KERNEL_COUNT];      // the two for matrix units are NULL without them
     enum gpu_verdict matrix_units[GPU_INT8_OPERANDS + 1];  // for each type of matrix
     enum gpu_verdict few_rows[HIP_WEIGHT_TYPES];
     uint32_t units;

@@ -22,7 +22,7 @@ enum {
     LDY = OUTS + 3,
     BLOCKS_MOST = HIP_CHUNK / GPU_ANSWER_BLOCK + 3,  // of a transposed matrix: more than a chunk
     BLOCKS_LEAST = 7,                                // rounded up to the type's own blocks
-    INT8_BLOCKS = 3,  // so that a pair of tiles in shared memory is used again
+    INT8_BLOCKS = 3,                                 // so that a pair of tiles in shared memory is used again
     LARGEST_WEIGHT = 1024,
     // For few rows: a ragged block of outputs, and more than one part of the columns.
     FEW_ROWS = GPU_ANSWER_ROWS - 1,
@@ -34,7 +34,7 @@ enum {
 struct trial {
     struct gpu_answer_block x[ROWS * BLOCKS_MOST], weights[OUTS * BLOCKS_MOST];  // no type has larger blocks
     struct gpu_int8_tile left[2 * INT8_BLOCKS], right[INT8_BLOCKS];
-    uint32_t expected[ROWS * LDY], got[ROWS * LDY];                              // floats' bits
+    uint32_t expected[ROWS * LDY], got[ROWS * LDY];  // floats' bits
 };
 
 _Static_assert(FEW_OUTS *FEW_BLOCKS <= OUTS * BLOCKS_MOST, "both checks fit");
@@ -131,7 +131,8 @@ static enum gpu_verdict compare_matrix_units(struct llm_stream *s, enum hip_weig
     struct hip_check c;
     hip_upload(&s->stream, device, host, offsetof(struct trial, expected));
     // This also waits for earlier launches, whose failure isn't the matrix units'.
-    if (!trial_run(s, is_int8 ? GPU_int8_dots : GPU_tiles_large, t, device->expected, host->expected)) return GPU_UNKNOWN;
+    if (!trial_run(s, is_int8 ? GPU_int8_dots : GPU_tiles_large, t, device->expected, host->expected))
+        return GPU_UNKNOWN;
     if (has_crashed(facts) || !hip_check_begin(&c, facts, name)) return GPU_REFUSED;
     const bool same = trial_run(s, is_int8 ? GPU_int8_matrix : GPU_tiles_matrix, t, device->got, host->got) &&
                       !memcmp(host->expected, host->got, sizeof host->got);

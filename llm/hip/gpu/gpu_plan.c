@@ -279,6 +279,10 @@ static void attention_part(struct llm_stream *s, const struct hip_attention *a, 
 static void plan_attention(struct llm_stream *s, const struct hip_attention *a)
 {
     check_attention(a->context, a->head_dim, a->heads, a->kv_heads);
+    if (a->lse) {
+        gpu_plan_fused(s, a);
+        return;
+    }
     size_t each;
     const uint32_t fit = attention_fits(a->context, a->kv_heads, 1, &each);
     if (!fit) return;
@@ -345,6 +349,10 @@ static void attention_grad_part(struct llm_stream *s, const struct hip_attention
 static void plan_attention_grad(struct llm_stream *s, const struct hip_attention_grad *a)
 {
     check_attention(a->context, a->head_dim, a->heads, a->kv_heads);
+    if (a->lse) {
+        gpu_plan_fused_grad(s, a);
+        return;
+    }
     const size_t square = (size_t)a->context * a->context;
     const uint32_t copies = a->probs ? 1 : 2;
     size_t each;
@@ -540,8 +548,8 @@ void gpu_plan(struct llm_stream *s, enum hip_kernel k, const void *args)
     case HIP_KERNEL_NORM: plan_norm(s, args); return;
     case HIP_KERNEL_HEAD_NORM: plan_head_norm(s, args); return;
     case HIP_KERNEL_HEAD_NORM_GRAD: plan_head_norm_grad(s, args); return;
-    case HIP_KERNEL_ATTENTION: (((const struct hip_attention *)args)->lse ? gpu_plan_fused : plan_attention)(s, args); return;
-    case HIP_KERNEL_ATTENTION_GRAD: (((const struct hip_attention_grad *)args)->lse ? gpu_plan_fused_grad : plan_attention_grad)(s, args); return;
+    case HIP_KERNEL_ATTENTION: plan_attention(s, args); return;
+    case HIP_KERNEL_ATTENTION_GRAD: plan_attention_grad(s, args); return;
     case HIP_KERNEL_NORM_GRAD: plan_norm_grad(s, args); return;
     case HIP_KERNEL_SUM: {
         const struct hip_sum *a = args;

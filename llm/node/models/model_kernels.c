@@ -107,7 +107,7 @@ static bool same_base(const struct kept_trainer *k, const struct core_hash *base
 }
 
 static enum core_err open_trainer(struct compute *c, const struct model_config *config, const struct core_hash *base,
- enum hip_profile profile)
+                                  enum hip_profile profile)
 {
     char why[CONFIG_WHY_SIZE] = "";
     compute_leave(c, NULL, NULL);

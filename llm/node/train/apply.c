@@ -230,16 +230,17 @@ void work_apply_start(struct work_parts *p, struct local_run *run, const struct 
         work_done(p->protocol, &failed);
         return;
     }
-    j->device_job =
-        (struct device_job){.job = {.name = "apply"},
-                            .kind = SCHED_CLASS_AGGREGATION,
-                            .subject = run->id,
-                            .for_others = !id_equal(&run->spec.creator, &p->self->key.id) && !run->program_by_hand,
-                            .memory_bytes = run_is_program(&run->spec) ? 0 : trainer_memory(spec_model(&run->spec), spec_profile(&run->spec)),
-                            .near = run->device,
-                            .run = apply_run,
-                            .undo = apply_undo,
-                            .finished = apply_done};
+    j->device_job = (struct device_job){
+        .job = {.name = "apply"},
+        .kind = SCHED_CLASS_AGGREGATION,
+        .subject = run->id,
+        .for_others = !id_equal(&run->spec.creator, &p->self->key.id) && !run->program_by_hand,
+        .memory_bytes =
+            run_is_program(&run->spec) ? 0 : trainer_memory(spec_model(&run->spec), spec_profile(&run->spec)),
+        .near = run->device,
+        .run = apply_run,
+        .undo = apply_undo,
+        .finished = apply_done};
     j->parts = p;
     j->work = *w;
     j->spec = run->spec;

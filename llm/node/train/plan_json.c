@@ -14,8 +14,8 @@
 static uint64_t memory_of(const struct run_spec *spec)
 {
     if (run_spec_whole(spec)) return work_whole_memory(spec_model(spec), spec_profile(spec));
-    return trainer_memory(spec_model(spec), spec_profile(spec)) + subspace_memory(spec_model(spec), spec_retention(spec)->directions) +
-           6 * spec->elements * sizeof(float);
+    return trainer_memory(spec_model(spec), spec_profile(spec)) +
+           subspace_memory(spec_model(spec), spec_retention(spec)->directions) + 6 * spec->elements * sizeof(float);
 }
 
 json_t *plan_line_json(const struct run_spec *spec)

@@ -271,7 +271,8 @@ template <uint32_t HALVES> GPU_DEVICE void fused_forward(const gpu_fused &a, fus
 #pragma unroll
         for (uint32_t n = 0; n < 16; n++) {
             const float e = gpu_exp_straight(s[n / 4][n % 4] * a.scale - most[n / 4]);
-            s[n / 4][n % 4] = fused_sees(a, q.first + fused_ty() + n / 4 * 16, key + fused_tx() + n % 4 * 16) ? e : 0.0f;
+            s[n / 4][n % 4] =
+                fused_sees(a, q.first + fused_ty() + n / 4 * 16, key + fused_tx() + n % 4 * 16) ? e : 0.0f;
             partials[n / 4][n % 2] = partials[n / 4][n % 2] + s[n / 4][n % 4];
         }
         fused_sum(a, shared, s, {a.v + at.k, a.ldk, key}, sums);
@@ -291,7 +292,8 @@ GPU_KERNEL void mycel_fused_delta(gpu_fused a)
     const fused_head at = fused_head_of(a, head);
     const size_t from = at.y + (p.row - at.row) * a.heads * a.dim;
     float sum = 0.0f;
-    for (uint32_t d = p.lane; is_inside && d < a.dim; d += HIP_PARTIALS) sum = gpu_fma(a.dy[from + d], a.y[from + d], sum);
+    for (uint32_t d = p.lane; is_inside && d < a.dim; d += HIP_PARTIALS)
+        sum = gpu_fma(a.dy[from + d], a.y[from + d], sum);
     sum = row_sum(p, sum);
     if (is_inside && !p.lane) a.delta[p.row] = sum;
 }

@@ -26,8 +26,7 @@ struct int8_by_dots {
     GPU_DEVICE uint32_t out(uint32_t lane, uint32_t o) { return lane % 8 + 8 * o; }
     GPU_DEVICE held hold(int8_lines b, uint32_t lane) { return b + out(lane, 0); }
 
-    GPU_DEVICE void multiply(int8_lines a, uint32_t lane, const held *w,
-                             int32_t (*sums)[ROWS * OUTS])
+    GPU_DEVICE void multiply(int8_lines a, uint32_t lane, const held *w, int32_t (*sums)[ROWS * OUTS])
     {
 #pragma unroll 1
         for (uint32_t piece = 0; piece < GPU_INT8_PIECES; piece++) {
@@ -74,8 +73,7 @@ template <typename UNIT> struct int8_by_unit {
         return w;
     }
 
-    GPU_DEVICE void multiply(int8_lines a, uint32_t lane, const held *w,
-                             int32_t (*sums)[ROWS * OUTS])
+    GPU_DEVICE void multiply(int8_lines a, uint32_t lane, const held *w, int32_t (*sums)[ROWS * OUTS])
     {
 #pragma unroll
         for (uint32_t step = 0; step < STEPS; step++) {
@@ -112,8 +110,7 @@ template <> struct int8_by_unit<unit_mma> {
         return w;
     }
 
-    GPU_DEVICE void multiply(int8_lines a, uint32_t lane, const held *w,
-                             int32_t (*sums)[ROWS * OUTS])
+    GPU_DEVICE void multiply(int8_lines a, uint32_t lane, const held *w, int32_t (*sums)[ROWS * OUTS])
     {
 #pragma unroll
         for (uint32_t piece = 0; piece < GPU_INT8_PIECES; piece += 2) {
@@ -209,7 +206,8 @@ template <typename BY> struct int8_wave {
         for (uint32_t first = 0; first < J; first += BY::HELD) {
             typename BY::held w[BY::HELD];
 #pragma unroll
-            for (uint32_t j = 0; j < BY::HELD; j++) w[j] = BY::hold(b.pieces[0] + left(t) + (first + j) * BY::WIDTH, lane);
+            for (uint32_t j = 0; j < BY::HELD; j++)
+                w[j] = BY::hold(b.pieces[0] + left(t) + (first + j) * BY::WIDTH, lane);
 #pragma unroll
             for (uint32_t i = 0; i < I; i++) {
                 int32_t sums[BY::HELD][EACH];
@@ -221,7 +219,8 @@ template <typename BY> struct int8_wave {
                     const uint32_t j = first + n / EACH;
                     const float sa = row_scales[16 * i + BY::row(0, n % EACH / BY::OUTS)];
                     const float sb = out_scales[j * BY::WIDTH + BY::out(0, n % BY::OUTS)];
-                    const float scaled = gpu_fma(gpu_float(sums[n / EACH][n % EACH]), sa, -gpu_float(HIP_INT8_MAGIC) * sa);
+                    const float scaled =
+                        gpu_fma(gpu_float(sums[n / EACH][n % EACH]), sa, -gpu_float(HIP_INT8_MAGIC) * sa);
                     totals[i][j][n % EACH] = gpu_fma(scaled, sb, totals[i][j][n % EACH]);
                 }
             }
@@ -239,7 +238,8 @@ template <typename BY> struct int8_wave {
         const uint32_t left_column = gpu_block_x() * HIP_INT8_BLOCK + left(t) + BY::out(lane, 0);
 #pragma unroll
         for (uint32_t n = 0; n < I * BY::ROWS; n++) {
-            const uint32_t row = gpu_block_y() * HIP_INT8_BLOCK + top(t) + n / BY::ROWS * 16 + BY::row(lane, n % BY::ROWS);
+            const uint32_t row =
+                gpu_block_y() * HIP_INT8_BLOCK + top(t) + n / BY::ROWS * 16 + BY::row(lane, n % BY::ROWS);
             const size_t start = row * g.ldc + left_column;
 #pragma unroll
             for (uint32_t k = 0; k < J * BY::OUTS; k += RUN) {

@@ -6,7 +6,7 @@
 #include "llm/hip/gpu/gpu_args.h"
 #include "llm/hip/gpu/kernels/target.h"
 
-#define ROWS_A_BLOCK (GPU_BLOCK / HIP_PARTIALS)
+#define ROWS_A_BLOCK   (GPU_BLOCK / HIP_PARTIALS)
 #define ROWS_IN_FLIGHT 16
 
 struct row_place {

@@ -36,7 +36,9 @@ void lesson_retention_settle(struct run_spec *spec, const struct dataset *data, 
     if (spec_retention(spec)->general && !retention_fits(spec_retention(spec), data, spec_model(spec)))
         *spec_retention(spec) = (struct retention){0};
     if (!spec_retention(spec)->general) return;
-    if (trainer_memory(spec_model(spec), spec_profile(spec)) + subspace_memory(spec_model(spec), spec_retention(spec)->directions) > budget)
+    if (trainer_memory(spec_model(spec), spec_profile(spec)) +
+            subspace_memory(spec_model(spec), spec_retention(spec)->directions) >
+        budget)
         spec_retention(spec)->directions = spec_retention(spec)->sampled = 0;
     if (!given.rate && spec->member_count == 1 && spec->hyper.inner_rate > RATE_ALONE)
         spec->hyper.inner_rate = RATE_ALONE;

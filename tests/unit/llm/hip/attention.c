@@ -109,7 +109,7 @@ static void one_shape(struct hip_stream *stream, const struct shape *s)
     for (size_t b = 0; b < s->batch; b++) {
         for (size_t h = 0; h < s->heads; h++) naive_forward(&e, scale, b, h);
     }
-    struct hip_attention a = {r.q,        r.k,      r.v,         r.ldq,       r.ldk, r.probs, r.y,      s->batch,
+    struct hip_attention a = {r.q,        r.k,      r.v,         r.ldq,       r.ldk, r.probs, r.y,       s->batch,
                               s->context, s->heads, s->kv_heads, s->head_dim, scale, r.sinks, s->window, NULL};
     hip_attention(stream, &a);
     naive_same("probs", e.probs, r.probs, r.np);
@@ -119,7 +119,7 @@ static void one_shape(struct hip_stream *stream, const struct shape *s)
     }
     struct hip_attention_grad g = {r.dy,        r.q,   r.k,   r.v,      r.probs,    r.dq,     r.dk,
                                    r.dv,        r.ldq, r.ldk, s->batch, s->context, s->heads, s->kv_heads,
-                                   s->head_dim, scale, NULL,  r.sinks,  s->window, NULL};
+                                   s->head_dim, scale, NULL,  r.sinks,  s->window,  NULL};
     hip_attention_grad(stream, &g);
     naive_same("ds", e.probs, r.probs, r.np);
     naive_same("dq", e.dq, r.dq, r.rows * r.ldq);
@@ -144,7 +144,7 @@ static void attention_equals_the_rule(void **state)
 // ---- fused attention ----
 
 static const struct shape fused_shapes[] = {
-    {1, 1, 1, 1, 2, 0, 0, 0},   {2, 5, 2, 2, 8, 1, 1, 0},    {1, 64, 2, 2, 32, 1, 0, 0}, {2, 33, 4, 2, 18, 0, 1, 0},
+    {1, 1, 1, 1, 2, 0, 0, 0},    {2, 5, 2, 2, 8, 1, 1, 0},    {1, 64, 2, 2, 32, 1, 0, 0}, {2, 33, 4, 2, 18, 0, 1, 0},
     {1, 131, 2, 1, 64, 1, 0, 0}, {1, 70, 3, 1, 128, 1, 1, 0}, {1, 67, 1, 1, 90, 0, 0, 9}, {1, 200, 2, 1, 8, 1, 1, 70},
 };
 
@@ -222,13 +222,15 @@ static void one_fused_shape(struct hip_stream *stream, const struct shape *s, fl
         e.probs[i] = naive_fused(&e, &x, scale, e.sinks ? e.sinks + i / s->context % s->heads : NULL);
     }
     naive_fused_edge(&e, true);
-    hip_attention(stream, &(struct hip_attention){r.q, r.k, r.v, r.ldq, r.ldk, NULL, r.y, s->batch, s->context, s->heads,
-                                                  s->kv_heads, s->head_dim, scale, r.sinks, s->window, r.probs});
+    hip_attention(stream,
+                  &(struct hip_attention){r.q, r.k, r.v, r.ldq, r.ldk, NULL, r.y, s->batch, s->context, s->heads,
+                                          s->kv_heads, s->head_dim, scale, r.sinks, s->window, r.probs});
     naive_same("lse", e.probs, r.probs, r.np);
     naive_same("y", e.y, r.y, r.rows * r.ldy);
-    hip_attention_grad(stream, &(struct hip_attention_grad){r.dy, r.q, r.k, r.v, NULL, r.dq, r.dk, r.dv, r.ldq, r.ldk,
+    hip_attention_grad(stream, &(struct hip_attention_grad){r.dy,     r.q,        r.k,      r.v,         NULL,
+                                                            r.dq,     r.dk,       r.dv,     r.ldq,       r.ldk,
                                                             s->batch, s->context, s->heads, s->kv_heads, s->head_dim,
-                                                            scale, r.y, r.sinks, s->window, r.probs});
+                                                            scale,    r.y,        r.sinks,  s->window,   r.probs});
     naive_same("dq", e.dq, r.dq, r.rows * r.ldq);
     if (!s->fused) {
         naive_same("dk", e.dk, r.dk, r.rows * r.ldk);
@@ -252,6 +254,7 @@ static void fused_attention_equals_the_rule(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(attention_equals_the_rule), cmocka_unit_test(fused_attention_equals_the_rule)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(attention_equals_the_rule),
+                                       cmocka_unit_test(fused_attention_equals_the_rule)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

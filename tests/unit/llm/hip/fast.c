@@ -214,10 +214,10 @@ static void one_attention(const struct shape *s)
     for (size_t b = 0; b < s->batch; b++)
         for (size_t h = 0; h < s->heads; h++) exact_head(&t, b, h, (double)scale);
     struct hip_attention a = {t.q,        t.k,      t.v,         t.ldq,  t.ldk, t.probs, t.y, s->batch,
-                              s->context, s->heads, s->kv_heads, s->dim, scale, NULL,    0, NULL};
+                              s->context, s->heads, s->kv_heads, s->dim, scale, NULL,    0,   NULL};
     struct hip_attention_grad g = {t.dy,   t.q,   t.k,   t.v,      t.probs,    t.dq,     t.dk,
                                    t.dv,   t.ldq, t.ldk, s->batch, s->context, s->heads, s->kv_heads,
-                                   s->dim, scale, t.y,   NULL,     0, NULL};
+                                   s->dim, scale, t.y,   NULL,     0,          NULL};
     hip_attention(stream, &a);
     hip_attention_grad(stream, &g);
     assert_int_equal(hip_stream_wait(stream), CORE_ERR_OK);

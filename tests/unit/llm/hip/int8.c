@@ -126,10 +126,12 @@ static void outputs_close(struct outputs *o, const char *what)
 }
 
 // The source by its rows is the left operand of one product, and by its columns the right one of another.
-static void products_with(struct hip_stream *stream, const struct hip_source *s, const float *w, uint32_t n, uint32_t add)
+static void products_with(struct hip_stream *stream, const struct hip_source *s, const float *w, uint32_t n,
+                          uint32_t add)
 {
     float *values = malloc((size_t)s->rows * s->columns * sizeof *values);
-    for (size_t i = 0; i < (size_t)s->rows * s->columns; i++) values[i] = naive_source(s, i / s->columns, i % s->columns);
+    for (size_t i = 0; i < (size_t)s->rows * s->columns; i++)
+        values[i] = naive_source(s, i / s->columns, i % s->columns);
     const struct hip_int8_round source = {*s, operand_open(s->rows, s->columns, false),
                                           operand_open(s->columns, s->rows, true)};
     const struct hip_int8_round matrix = {.source = {.x = w, .ld = s->columns, .rows = n, .columns = s->columns},
@@ -181,13 +183,14 @@ static void random_products(struct hip_stream *stream)
 // rows' sizes lie around both limits of a block.
 static void extreme_products(struct hip_stream *stream)
 {
-    static const float sizes[] = {1,        -1,       0,        0x1p-100f, 0x1.fffffep-101f, 0x1p-140f,
-                                  0x1p100f, 0x1.fffffep99f, INFINITY, NAN,       0x1p-70f,         -3};
+    static const float sizes[] = {
+        1, -1, 0, 0x1p-100f, 0x1.fffffep-101f, 0x1p-140f, 0x1p100f, 0x1.fffffep99f, INFINITY, NAN, 0x1p-70f, -3};
     enum { ROWS = sizeof sizes / sizeof *sizes, COLUMNS = 128 };
     float *x = calloc((size_t)ROWS * COLUMNS, sizeof *x);
     for (size_t at = 0; at < 2; at++) {
         for (size_t i = 0; i < (size_t)ROWS * COLUMNS; i++) x[i] = i % 32 == at ? sizes[i / COLUMNS] : 0;
-        products_with(stream, &(struct hip_source){.x = x, .ld = COLUMNS, .rows = ROWS, .columns = COLUMNS}, x, ROWS, 0);
+        products_with(stream, &(struct hip_source){.x = x, .ld = COLUMNS, .rows = ROWS, .columns = COLUMNS}, x, ROWS,
+                      0);
     }
     free(x);
 }

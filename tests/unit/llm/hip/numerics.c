@@ -200,7 +200,7 @@ static double attention_part(int which)
     for (int i = 0; i < 4; i++) got[i] = naive_random(n, 1, 4), exact[i] = doubles(n);
     const float scale = 1.0f / sqrtf(DIM);
     struct hip_attention a = {qkv,     qkv + WIDTH, qkv + 2 * WIDTH, 3 * WIDTH, 3 * WIDTH, probs, got[0], sequences,
-                              CONTEXT, HEADS,       HEADS,           DIM,       scale,     NULL,  0, NULL};
+                              CONTEXT, HEADS,       HEADS,           DIM,       scale,     NULL,  0,      NULL};
     hip_attention(stream, &a);
     float *grads = naive_random(3 * n, 1, 5);
     struct hip_attention_grad g = {.dy = dy, .q = a.q, .k = a.k, .v = a.v, .probs = probs, .ldq = a.ldq, .ldk = a.ldk};

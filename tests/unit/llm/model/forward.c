@@ -65,7 +65,8 @@ static void read_whole(const struct fixture *f, float *logits)
     struct model model;
     float losses[CONTEXT];
     assert_int_equal(
-        model_open(&model, f->device, f->stream, &config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL, false}), 0);
+        model_open(&model, f->device, f->stream, &config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL, false}),
+        0);
     assert_int_equal(model_losses(&model, f->params, f->text, 1, losses), 0);
     hip_download(f->stream, logits, model.head.logits, (size_t)CONTEXT * CONFIG_VOCAB * sizeof *logits);
     assert_int_equal(hip_stream_wait(f->stream), 0);

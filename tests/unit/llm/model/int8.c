@@ -55,7 +55,8 @@ static float *gradient_by(const struct model_config *c, struct model_plan plan, 
     assert_int_equal(hip_stream_open(device, &stream), CORE_ERR_OK);
     hip_stream_profile(stream, plan.int8 ? HIP_PROFILE_REPRO_INT8 : HIP_PROFILE_REPRO_FP32);
     assert_int_equal(model_open(&model, device, stream, c, NULL, plan), CORE_ERR_OK);
-    assert_int_equal(model_gradient(&model, grads + elements, (uint8_t *)windows, c->batch, grads, losses), CORE_ERR_OK);
+    assert_int_equal(model_gradient(&model, grads + elements, (uint8_t *)windows, c->batch, grads, losses),
+                     CORE_ERR_OK);
     model_close(&model);
     hip_stream_close(stream);
     hip_device_close(device);
@@ -115,8 +116,13 @@ static struct core_hash train_on(const char *name, enum hip_isa isa, const struc
     static uint8_t text[TEXT];
     const struct hyper_parameters hyper = hyper_defaults();
     const struct dataset data = data_split(text, TEXT);
-    const struct train_task task = {
-        .data = &data, .seed = 1, .steps = steps, .total_steps = 200, .hyper = &hyper, .hook = hook, .hook_context = context};
+    const struct train_task task = {.data = &data,
+                                    .seed = 1,
+                                    .steps = steps,
+                                    .total_steps = 200,
+                                    .hyper = &hyper,
+                                    .hook = hook,
+                                    .hook_context = context};
     float *params = calloc(tensors_elements(c), sizeof *params);
     char why[CONFIG_WHY_SIZE];
     struct hip_device *device;

@@ -84,7 +84,8 @@ static void open_bench(struct bench *b, const char *device, struct hip_options o
     *b = (struct bench){0};
     frozen_open(&b->frozen);
     assert_int_equal(hip_device_open(device, &options, &b->device), 0);
-    assert_int_equal(trainer_open(&b->trainer, b->device, &config, &b->frozen.weights, HIP_PROFILE_REPRO_FP32, 0, why), 0);
+    assert_int_equal(trainer_open(&b->trainer, b->device, &config, &b->frozen.weights, HIP_PROFILE_REPRO_FP32, 0, why),
+                     0);
 }
 
 static void close_bench(struct bench *b)
@@ -196,7 +197,9 @@ static void the_subspace_counts_for_the_memory_limit(void **state)
     fill_text(0);
     open_bench(&b, "cpu", (struct hip_options){.threads = 1});
     trainer_close(b.trainer);
-    assert_int_equal(trainer_open(&b.trainer, b.device, &config, &b.frozen.weights, HIP_PROFILE_REPRO_FP32, trainer_memory(&config, HIP_PROFILE_REPRO_FP32), why), 0);
+    assert_int_equal(trainer_open(&b.trainer, b.device, &config, &b.frozen.weights, HIP_PROFILE_REPRO_FP32,
+                                  trainer_memory(&config, HIP_PROFILE_REPRO_FP32), why),
+                     0);
     assert_null(train(&b, usual));
     assert_int_equal(b.err, CORE_ERR_NO_MEMORY);
     close_bench(&b);

@@ -59,8 +59,9 @@ static void read_by_passes(struct fixture *f, const struct model_weights *frozen
     float *losses = malloc(context * sizeof *losses), *states = malloc((size_t)context * width * sizeof *states);
     uint8_t *piece = malloc((context + 1) * unit);
     assert_true(losses && states && piece);
-    assert_int_equal(
-        model_open(&model, f->device, f->stream, &f->config, frozen, (struct model_plan){MODEL_PASS_ROWS, keeps, false}), 0);
+    assert_int_equal(model_open(&model, f->device, f->stream, &f->config, frozen,
+                                (struct model_plan){MODEL_PASS_ROWS, keeps, false}),
+                     0);
     for (uint32_t at = 0; at < TEXT - 1; at += context) {
         const uint32_t rows = TEXT - 1 - at < context ? TEXT - 1 - at : context;
         memset(piece, 0, (context + 1) * unit);

@@ -96,7 +96,8 @@ static void steps_follow_adamw(void **state)
     f->hyper.clip = 0.5f;  // below this model's first norms, so that it acts
     assert_int_equal(hip_stream_open(f->device, &stream), 0);
     assert_int_equal(
-        model_open(&model, f->device, stream, &f->config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL, false}), 0);
+        model_open(&model, f->device, stream, &f->config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL, false}),
+        0);
     assert_int_equal(hip_alloc(f->device, n * sizeof(float), &device_params), 0);
     assert_int_equal(hip_alloc(f->device, n * sizeof(float), &device_grads), 0);
     for (uint64_t i = 0; i < n; i++) p[i] = (double)f->params[i];
@@ -314,7 +315,8 @@ static void an_evaluation_is_the_mean_over_its_windows(void **state)
     float losses[12];
     assert_int_equal(hip_stream_open(f->device, &stream), 0);
     assert_int_equal(
-        model_open(&model, f->device, stream, &f->config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL, false}), 0);
+        model_open(&model, f->device, stream, &f->config, NULL, (struct model_plan){MODEL_PASS_ROWS, KEEPS_ALL, false}),
+        0);
     assert_int_equal(hip_alloc(f->device, f->elements * sizeof(float), &device_params), 0);
     hip_upload(stream, device_params, f->params, f->elements * sizeof(float));
     // 200 bytes are held out: 16 windows of 12.
@@ -377,7 +379,8 @@ static void a_model_too_large_is_refused_with_numbers(void **state)
     struct model_config config = *config_preset("baby");
     char why[CONFIG_WHY_SIZE] = "";
     assert_int_equal(hip_device_open("cpu", NULL, &device), 0);
-    assert_int_equal(trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 1 << 20, why), CORE_ERR_NO_MEMORY);
+    assert_int_equal(trainer_open(&trainer, device, &config, NULL, HIP_PROFILE_REPRO_FP32, 1 << 20, why),
+                     CORE_ERR_NO_MEMORY);
     assert_non_null(strstr(why, "model baby"));
     assert_non_null(strstr(why, "there are 1 MiB"));
     config.width = 8192;

@@ -68,7 +68,8 @@ static struct peer *peer_open(enum kind kind, uint32_t threads)
     make_text(p, kind);
     if (kind == ADAPTER) assert_int_equal(synthetic_open(&p->base, &config, HIP_WEIGHT_Q8_0), CORE_ERR_OK);
     assert_int_equal(hip_device_open("cpu", &(struct hip_options){.threads = threads}, &p->device), CORE_ERR_OK);
-    if (trainer_open(&p->trainer, p->device, &config, kind == ADAPTER ? &p->base.weights : NULL, HIP_PROFILE_REPRO_FP32, 0, why))
+    if (trainer_open(&p->trainer, p->device, &config, kind == ADAPTER ? &p->base.weights : NULL, HIP_PROFILE_REPRO_FP32,
+                     0, why))
         fail_msg("%s", why);
     p->params = malloc(training->elements * sizeof *p->params);
     tensors_init(&config, 3, p->params);
