@@ -121,7 +121,8 @@ static void training_step(const char *what, double most)
     const size_t rows = (size_t)c.batch * c.context;
     const double each = 3 * (double)tensors_parameters(&c) * (double)rows;
     float *losses = calloc(2 * rows, sizeof *losses);  // the tokens lie behind them
-    must(losses ? hip_stream_open(device, &s) : CORE_ERR_NO_MEMORY);
+    check(losses);
+    must(hip_stream_open(device, &s));
     hip_stream_profile(s, HIP_PROFILE_REPRO_INT8);
     must(hip_alloc(device, 2 * tensors_elements(&c) * sizeof(float), &vectors));
     must(model_open(&model, device, s, &c, NULL, (struct model_plan){MODEL_PASS_ROWS_GPU, KEEPS_ALL, true}));
