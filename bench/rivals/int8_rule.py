@@ -48,7 +48,7 @@ class Rule:
 
 
 SETTINGS = {
-    "0.8m": Setting(4, 128, 4, 344, 64, 12, 1500, 2e-3),
+    "0.8m": Setting(4, 128, 4, 344, 64, 8, 720, 2e-3),
     "3m": Setting(4, 256, 4, 624, 256, 16, 1000, 2e-3),
     "16-trainers": Setting(4, 128, 4, 344, 64, 12, 800, 2e-3, 16),
     "10m": Setting(6, 384, 6, 1024, 256, 16, 1000, 1e-3),
@@ -157,8 +157,8 @@ def initial_parameters(s: Setting) -> list[Tensor]:
 
 @torch.no_grad()
 def held_out_losses(parameters: list[Tensor], text: Tensor, s: Setting, rule: Rule) -> list[float]:
-    """Each seed's loss on 131,072 bytes from all over the text."""
-    count = 131072 // s.context
+    """Each seed's loss on 65,536 bytes from all over the text."""
+    count = 65536 // s.context
     windows = text.unfold(0, s.context + 1, (len(text) - s.context - 1) // count)[:count]
     first = [p[:: s.trainers] for p in parameters]
     each = [losses(first, part.expand(SEEDS, -1, -1), s, rule) for part in windows.chunk(16)]
