@@ -83,7 +83,7 @@ def product(a: Tensor, b: Tensor, rule: Rule) -> Tensor:
     return left @ right.mT
 
 
-class Product(torch.autograd.Function):
+class Product(torch.autograd.Function):  # type: ignore[misc]
     """x w^T and its gradients by a rule."""
 
     @staticmethod
@@ -155,7 +155,6 @@ def initial_parameters(s: Setting) -> list[Tensor]:
     return [p.repeat_interleave(s.trainers, 0).to(DEVICE).requires_grad_() for p in drawn]
 
 
-@torch.no_grad()
 def held_out_losses(parameters: list[Tensor], text: Tensor, s: Setting, rule: Rule) -> list[float]:
     """Each seed's loss on 65,536 bytes from all over the text."""
     count = 65536 // s.context
@@ -165,7 +164,6 @@ def held_out_losses(parameters: list[Tensor], text: Tensor, s: Setting, rule: Ru
     return [round(loss, 4) for loss in torch.stack(each).mean(0).tolist()]
 
 
-@torch.no_grad()
 def outer_step(parameters: list[Tensor], shared: list[tuple[Tensor, Tensor]]) -> None:
     """Averages the trainers' updates, with Nesterov's momentum."""
     for p, (start, momentum) in zip(parameters, shared, strict=True):
@@ -194,10 +192,11 @@ def train(text: Tensor, held_out: Tensor, s: Setting, rule: Rule) -> list[list[f
         for group in optimizer.param_groups:
             group["lr"] = s.rate * min(step / 100, 0.55 + 0.45 * math.cos(math.pi * step / s.steps))
         optimizer.step()
-        if s.trainers > 1 and step % ROUND == 0:
-            outer_step(parameters, shared)
-        if step % (s.steps // 4) == 0:
-            curve.append(held_out_losses(parameters, held_out, s, rule))
+        with torch.no_grad():
+            if s.trainers > 1 and step % ROUND == 0:
+                outer_step(parameters, shared)
+            if step % (s.steps // 4) == 0:
+                curve.append(held_out_losses(parameters, held_out, s, rule))
     return curve
 
 

@@ -1,5 +1,9 @@
 // Tensors and kernels of profile repro-int8 (docs/specs/numerics.md): matrices rounded to 8 bits, and their products.
 // Sums of integers are exact in any order, so matrix units give the same bits as a plain loop.
+//
+// The integers end at +-127, since -128 would bias gradients (arXiv 2510.25602). A scale has 22 significant bits, which
+// saves GPUs a conversion (gpu/kernels/int8_product.h). A sum has one accumulator and no chunks: dW has enough tiles to
+// fill a GPU, and partial sums would pass through its memory.
 #ifndef LLM_HIP_INT8_H
 #define LLM_HIP_INT8_H
 
