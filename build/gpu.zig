@@ -1,6 +1,11 @@
 //! The GPUs' images: llm/hip/gpu/kernels/kernels.hip compiled by Zig's own clang for each target, and one object that holds them all
 //! with their table (hip/gpu/gpu_images.h: gpu_images). No SDK of AMD's or NVIDIA's takes part. `zig clang` cannot link AMD's in one
 //! step, so they are compiled to assembly, assembled and linked apart.
+//!
+//! To add a target, add a line to the table below. For PTX, name the oldest architecture that you want to support: the
+//! driver compiles it for newer ones. At run time, the last image that the driver accepts is used. A new family of AMD
+//! needs its matrix unit in llm/hip/gpu/kernels/matrix_units.h, and that instruction's emulation in
+//! tests/fake/matrix_units.c.
 const std = @import("std");
 const sources = @import("sources.zig");
 

@@ -111,6 +111,7 @@ static void products(const char *what, enum hip_profile profile, bool back, bool
 // ---- a training step in repro-int8 ----
 
 // One layer of the model of 100M. The multiply-adds are those of its matrices: three for each weight and token.
+// Blocks of attention and of the embedding's gradient differ in their work, so -v overstates these kernels.
 static void training_step(const char *what, double most)
 {
     struct model_config c = synthetic_100m();

@@ -1,5 +1,15 @@
 // Quantised weights: the layouts of GGUF's tensor types, and dequantisation to fp32. A row consists of whole blocks. A
 // block has a scale, in some types a minimum, and small integers. Data needn't be aligned. Pure; any thread.
+//
+// These steps add one of GGUF's types.
+// 1. Add its value to enum hip_weight_type (llm/hip/weight.h), its row and unpacking to llm/hip/weight.c, and its
+//    number to llm/model/files/gguf.c. Processors can then train with it.
+// 2. For answers, add the way from a block to integers and scales (llm/hip/cpu/answer_types.inc), and its case in
+//    llm/hip/cpu/answer.inc. Without them a peer that serves such a model ends.
+// 3. Add the same for GPUs: llm/hip/gpu/kernels/weights.h for fp32, llm/hip/gpu/kernels/blocks.h for integer products.
+//    If the file's integers have an offset, tile_block_of (tiles.h) subtracts it.
+// 4. Tests: a block by hand in tests/unit/llm/hip/weight.c, its value in types of tests/unit/llm/hip/answer.c.
+// 5. Add its row to docs/specs/numerics.md.
 #ifndef LLM_HIP_WEIGHT_H
 #define LLM_HIP_WEIGHT_H
 

@@ -53,6 +53,9 @@ json_t *public_plan_json(const struct public_spec *spec, uint32_t honest)
                           (int)t->hyper.inner_steps, "unit_tokens", (json_int_t)public_unit_tokens(spec), "stewards",
                           (int)spec->stewards.count, "honest", (int)honest, "units", (int)units, "model_bytes",
                           (json_int_t)public_model_bytes(t));
+    enum hip_profile profile;
+    const bool is_known = hip_profile_of(&t->kernel_spec, &profile);
+    json_object_set_new(o, "profile", is_known ? json_string(hip_profile_name(profile)) : json_null());
     json_object_set_new(o, "wrong_chance", json_number(chance < 1 ? chance : 1));
     json_object_set_new(o, "wrong_units", json_number(chance * t->rounds));
     json_object_set_new(o, "round_bytes", round_bytes_json(spec, honest, units));

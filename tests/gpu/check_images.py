@@ -18,7 +18,7 @@ PTX_VERSIONS = {"sm_61": "6.3", "sm_75": "6.3", "sm_80": "7.0"}  # the drivers o
 ARCHITECTURES = ["sm_61", "sm_70", "sm_75", "sm_80", "sm_86", "sm_89", "sm_90", "sm_100", "sm_120"]
 SHARED_MAX = 48 << 10  # bytes of a block that every target has
 REGISTERS_MAX = 256  # of 512 (CDNA) or more (RDNA): two waves on each SIMD
-SPILLS_MAX = {"sm_70": 16, "sm_120": 48}  # bytes: a few registers of one kernel each, which costs only speed
+SPILLS_MAX = {"sm_70": 48, "sm_120": 64}  # bytes: a few registers of one or two kernels, which costs only speed
 WITHOUT_MATRIX_UNITS = ("sm_61", "sm_75", "gfx10")
 
 

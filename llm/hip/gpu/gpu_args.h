@@ -1,5 +1,15 @@
 // GPU kernel arguments, shared by the host's C and the kernels' C++. Kernels of llm/hip/kernels.h that need one launch
 // use their struct from there; the others consist of the launches below (llm/hip/gpu/gpu_plan.c).
+//
+// These steps add a kernel.
+// 1. State its arguments and its result, to the bit, in llm/hip/kernels.h, and add it to HIP_KERNELS.
+// 2. Write the naive reference and the test that compares with it in tests/unit/llm/hip/. The test runs on every
+//    instruction set and on the emulated GPU; build/device.zig must name its file.
+// 3. Write the CPU kernel: kernel_NAME in one of the llm/hip/cpu/*.inc, with the vectors of vector.inc.
+// 4. Write the GPU kernel: mycel_NAME in llm/hip/gpu/kernels/, a line in llm/hip/gpu/gpu_args.h, and its launches in
+//    llm/hip/gpu/gpu_plan.c.
+// 5. Launch it in a case of llm/hip/compare_cases.c, so that users' GPUs are checked for it.
+// 6. If a rule changed that existing runs depend on, change the number in hip_spec_hash (llm/hip/device.c).
 #ifndef LLM_HIP_GPU_GPU_ARGS_H
 #define LLM_HIP_GPU_GPU_ARGS_H
 

@@ -1,5 +1,19 @@
 // Supported model families, each defined in its own file (family_*.c): its names in model files, its keys, its tensors,
 // and the options of its layers. Forward passes use only struct model_config, never the family. Pure; any thread.
+//
+// These steps add a family of models whose layers are a transformer's (llm/model/config.h lists the possible
+// differences).
+// 1. Add its value to enum model_family (llm/model/config.h), after the last: runs name families by number.
+// 2. Add its row in a file llm/model/files/family_NAME.c: its name and keys in GGUF and config.json, the parts of its
+//    layers, and its tensors by GGUF's and Hugging Face's names. Add its line to llm/model/files/family.h and family.c,
+//    and the defaults of its config.json to llm/model/files/hf_defaults.c (tests/fixtures/families/defaults.py).
+// 3. For a computation that no other family has, add a field to struct model_form, at the end of form_fields
+//    (llm/model/config_fields.c), and its code to llm/model/forward.c. Files and passes know fields, never names of
+//    families.
+// 4. Tests: add its row to tests/fixtures/families/make.py, which asks transformers, and to convert.py beside it, which
+//    asks llama.cpp's converter, and its name to tests/unit/llm/model/families.c. export.c and score.c beside it run
+//    over all families.
+// 5. Add it to the table of families in docs/models.md.
 #ifndef LLM_MODEL_FILES_FAMILY_H
 #define LLM_MODEL_FILES_FAMILY_H
 

@@ -39,6 +39,7 @@ void public_plan_print(FILE *to, const json_t *plan)
     const double rounds = field_number(plan, "rounds", 0), most_s = field_number(plan, "round_most_s", 0);
     public_line_print(to, "model", "%s, %s parameters", field_text(plan, "model", "?"),
                       text_count(a, field_number(plan, "parameters", 0)));
+    public_line_print(to, "profile", "%s", field_text(plan, "profile", "unknown to this release"));
     public_line_print(to, "units", "%.0f a round for %s, each of %s and %s tokens", field_number(plan, "units", 0),
                       text_things(a, field_number(plan, "honest", 0), "honest guest"),
                       text_things(b, field_number(plan, "inner_steps", 0), "step"),

@@ -49,6 +49,7 @@ def a_public_run_sums_only_checked_units(world: World) -> None:
             propose=True,
         )
     expect(proposed and proposed["exit"] == 0, f"the proposal: {proposed}")
+    equal(proposed["plan"]["profile"], "repro-int8", "the profile in the plan")
     run = proposed["run"]
     vote(stewards[:3], proposed["proposal"], "yes")
 

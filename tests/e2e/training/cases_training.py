@@ -8,7 +8,7 @@ from harness import (GUARD, Skipped, case, equal, expect, free_port, hashes, nex
 from support.records import credits_agree
 
 COVERS = ("runs/train", "runs/train/update", "hip/math", "llm/jobs/train", "llm/node/train", "gossip/reduce", "hip")
-MAIN_CASES = ("four_peers_train", "a_wrong_update_is_named")
+MAIN_CASES = ("four_peers_train", "a_wrong_update_is_named", "the_plan_names_the_profile")
 
 
 def judges(world, peers, run, text):
@@ -293,3 +293,21 @@ def a_fast_run_is_not_verified(world):
     equal(peers[1].json("runs", "verify", same)["equal"], True, "replay of the run in repro-fp32")
     refused = peers[0].run("train", "--data", world.path("text.txt"), "--profile", "fast", status=2)
     expect("repro-fp32|fast-bf16" in refused.err, refused.err)
+
+
+@case
+def the_plan_names_the_profile(world):
+    """New runs take repro-int8 and replay on another peer. A seed alone keeps repro-fp32, and the plan says so."""
+    peers = world.lab(2)
+    shape = world.file("shape.txt", b"layers = 1\nwidth = 16\nheads = 2\ninner = 24\ncontext = 16\nbatch = 2\n")
+    words = ["train", "--data", world.file("text.txt", sentences(20_000)), "--model", shape, "--rounds", "2"]
+    choices = [(("--audits", "0"), "repro-int8"), (("--seed", "1"), "repro-fp32"),
+               (("--seed", "1", "--keep-defaults"), "repro-int8"),
+               (("--seed", "2", "--profile", "repro-int8"), "repro-int8")]
+    for number, (more, profile) in enumerate(choices):
+        said = " ".join(peers[0].run(*words, *more, "--name", f"run{number}").out.split())
+        expect(f"profile {profile} " in said, said)
+        equal("the faster profile repro-int8" in said, profile == "repro-fp32", f"the seed's note in: {said}")
+        wait_for_round(peers, f"run{number}", 2)
+        equal(peers[1].show(f"run{number}")["profile"], profile, "the run's profile")
+        equal(peers[1].json("runs", "verify", f"run{number}")["equal"], True, f"a replay in {profile}")

@@ -205,6 +205,8 @@ template <typename BY> struct int8_wave {
 #pragma unroll
         for (uint32_t first = 0; first < J; first += BY::HELD) {
             typename BY::held w[BY::HELD];
+            // Otherwise the compiler keeps the left operand for the next outputs, and runs out of registers.
+            const int8_lines rows = a.pieces[0] + (J > BY::HELD ? gpu_opaque(top(t)) : top(t));
 #pragma unroll
             for (uint32_t j = 0; j < BY::HELD; j++)
                 w[j] = BY::hold(b.pieces[0] + left(t) + (first + j) * BY::WIDTH, lane);
@@ -213,7 +215,7 @@ template <typename BY> struct int8_wave {
                 int32_t sums[BY::HELD][EACH];
 #pragma unroll
                 for (uint32_t n = 0; n < BY::HELD * EACH; n++) sums[n / EACH][n % EACH] = HIP_INT8_MAGIC;
-                BY::multiply(a.pieces[0] + top(t) + 16 * i, lane, w, sums);
+                BY::multiply(rows + 16 * i, lane, w, sums);
 #pragma unroll
                 for (uint32_t n = 0; n < BY::HELD * EACH; n++) {
                     const uint32_t j = first + n / EACH;
