@@ -77,6 +77,10 @@ static void tell_what_fits(const struct run_spec *spec, uint64_t budget, char ou
     struct model_config c = *spec_model(spec);
     const enum hip_profile profile = spec_profile(spec);
     snprintf(out, CONFIG_WHY_SIZE, "take a smaller model, or run the peers with more --memory");
+    if (memory_of(&c, HIP_PROFILE_REPRO_INT8) <= budget) {
+        (void)snprintf(out, CONFIG_WHY_SIZE, "--profile repro-int8 would fit, or run the peers with more --memory");
+        return;
+    }
     while (c.batch > 1 && memory_of(&c, profile) > budget) c.batch /= 2;
     const bool shorter = spec->has_base && memory_of(&c, profile) > budget;
     while (shorter && c.context > CONTEXT_TOLD && memory_of(&c, profile) > budget) c.context /= 2;

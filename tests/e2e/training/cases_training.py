@@ -311,3 +311,17 @@ def the_plan_names_the_profile(world):
         wait_for_round(peers, f"run{number}", 2)
         equal(peers[1].show(f"run{number}")["profile"], profile, "the run's profile")
         equal(peers[1].json("runs", "verify", f"run{number}")["equal"], True, f"a replay in {profile}")
+
+
+@case
+def a_long_context_fits_only_in_int8(world):
+    """repro-fp32 keeps attention's probabilities, 268 MB here. Its refusal names the profile that doesn't."""
+    peer = world.peer("small")
+    peer.run("init", "alone")
+    peer.up("--memory", "64MB")
+    shape = world.file("shape.txt", b"layers = 1\nwidth = 16\nheads = 4\ninner = 24\ncontext = 4096\nbatch = 1\n")
+    words = ["train", "--data", world.file("text.txt", sentences(100_000)), "--model", shape, "--rounds", "1",
+             "--inner-steps", "1"]
+    refused = peer.run(*words, "--profile", "repro-fp32", status=1)
+    expect("--profile repro-int8 would fit" in refused.err, refused.err)
+    expect("done after round 1" in peer.run(*words, "--profile", "repro-int8").out, "the run in repro-int8 ends")
