@@ -99,7 +99,7 @@ static void read_in_pieces(const struct fixture *f, float *logits)
     (void)take(&w);
     assert_int_equal(hip_alloc(f->device, w.used, &memory), 0);
     assert_int_equal(kv_cache_open(&cache, f->device, f->stream, &config, config_whole(&config), HIP_KEPT_F32), 0);
-    w = (struct workspace){memory, 0};
+    w = (struct workspace){.base = memory};
     const struct buffers b = take(&w);
     const struct layer_activations layers[2] = {b.shared, b.shared};
     const struct head_activations head = {b.shared.x, b.shared.feed_rstd, b.shared.feed_in, b.logits, NULL};
