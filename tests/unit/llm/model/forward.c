@@ -105,8 +105,8 @@ static void read_in_pieces(const struct fixture *f, float *logits)
     const struct head_activations head = {b.shared.x, b.shared.feed_rstd, b.shared.feed_in, b.logits, NULL};
     struct model_views views;
     struct forward_span span = {.sequences = 1, .cache = &cache};
-    const struct forward pass = {&config, f->stream, &views.weights, b.cosines, b.sines, layers,
-                                 &span,   1,         NULL,           NULL,      NULL,    NULL};
+    const struct forward pass = {&config, f->stream, &views.weights, b.cosines, b.sines, layers, &span,
+                                 1,       NULL,      NULL,           NULL,      NULL,    NULL};
     assert_int_equal(model_views_open(&views, &config, NULL), 0);
     model_views_point(&views, &config, f->params);
     assert_int_equal(forward_tables(f->stream, &config, NULL, b.cosines, b.sines), 0);
