@@ -1,5 +1,8 @@
 // Profile fast-bf16 on a GPU: products by the vendor's BLAS with operands converted to bfloat16, and fused attention
 // without probabilities in memory. Other shapes are computed as in repro-fp32.
+//
+// Known to cost speed: operands are converted again for each product, activations stay fp32 in memory, and attention
+// leaves the matrix units idle.
 #include "core/check.h"
 #include "llm/hip/gpu/gpu.h"
 
