@@ -118,7 +118,7 @@ def device_folder_runs_jobs(world: World) -> None:
 @case
 def device_folder_times_models(world: World) -> None:
     """Training, LoRA and serving, beside PyTorch and PEFT."""
-    pass_part(world, "models", passed=0, figures=10)
+    pass_part(world, "models", passed=0, figures=13)
 
 
 @case
