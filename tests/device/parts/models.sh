@@ -93,21 +93,13 @@ is_served_on_gpu() {
     [ "$("${PEER[@]}" serve show random --json | field device)" = "$GPU" ]
 }
 
-# A served model answers on the processor until the peer has moved it. After a minute, its row says that it hasn't.
-await_move() {
-    local tries
-    for ((tries = 0; tries < 300; tries++)); do
-        if is_served_on_gpu; then return; fi
-        sleep 0.2
-    done
-}
-
 # A written token reads each weight once, so the memory's bandwidth bounds its rate.
 report_serving() {
     local address bandwidth bytes read written together
     address=127.0.0.1:$(find_free_port)
     table "that model in Q8_0, served" tokens/s "share of the memory's bandwidth"
-    if ! step serve 120 "${PEER[@]}" serve random --listen "$address" || ! await_move ||
+    # The processor answers until the peer has moved the model.
+    if ! step serve 120 "${PEER[@]}" serve random --listen "$address" || ! await 60 is_served_on_gpu ||
         ! step serve 240 python3 "$FIGURES/served.py" "$address" random "$SHARE/text.txt" "$(size tiny usual)"; then
         row mycel "$(step_failed serve)" ""
         return
