@@ -40,11 +40,11 @@ static void set_data(struct bench_base *b, size_t train_tokens, size_t held_out_
                                .held_out_size = held_out_tokens * sizeof(uint32_t)};
 }
 
-static enum core_err read_texts(struct bench_base *b, char *why)
+static enum core_err read_texts(struct bench_base *b, const struct gguf *keys, char *why)
 {
     struct tokenizer *tokenizer = NULL;
     size_t counts[2] = {0};
-    enum core_err err = tokenizer_open(&tokenizer, model_base_file(b->base), why);
+    enum core_err err = tokenizer_open(&tokenizer, keys, why);
     for (int i = 0; !err && i < 2; i++) {
         const struct slice text = map_file(texts[i]);
         if (!text.size) {
@@ -107,7 +107,7 @@ bool bench_base_open_rows(struct bench_base *b, const char *path, const char *fo
     char why[CONFIG_WHY_SIZE] = "";
     *b = (struct bench_base){.file = map_file(path)};
     enum core_err err = b->file.size ? model_base_open(&b->base, b->file, why) : CORE_ERR_NOT_FOUND;
-    if (!err) err = folder ? read_rows(b, folder, context, why) : read_texts(b, why);
+    if (!err) err = folder ? read_rows(b, folder, context, why) : read_texts(b, model_base_file(b->base), why);
     if (!err) {
         b->weights = model_base_weights(b->base);
         b->config = *model_base_config(b->base);
@@ -118,6 +118,21 @@ bool bench_base_open_rows(struct bench_base *b, const char *path, const char *fo
     }
     if (!err) return true;
     fprintf(stderr, "mycel bench: %s: %s%s%s\n", path, core_error_text(err), *why ? ": " : "", why);
+    bench_base_close(b);
+    return false;
+}
+
+bool bench_base_open_tokens(struct bench_base *b, const char *path)
+{
+    char why[CONFIG_WHY_SIZE] = "";
+    struct gguf *keys = NULL;
+    *b = (struct bench_base){.file = map_file(path)};
+    enum core_err err = b->file.size ? gguf_open(&keys, b->file, why) : CORE_ERR_NOT_FOUND;
+    if (!err) err = read_texts(b, keys, why);
+    if (!err) b->config.vocab = (uint32_t)gguf_find_key(keys, "tokenizer.ggml.tokens")->count;
+    gguf_close(keys);
+    if (!err) return true;
+    (void)fprintf(stderr, "mycel bench: %s: %s%s%s\n", path, core_error_text(err), *why ? ": " : "", why);
     bench_base_close(b);
     return false;
 }

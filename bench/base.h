@@ -23,6 +23,8 @@ bool bench_base_open(struct bench_base *b, const char *path, uint32_t context, u
 // The same with packed conversations in place of the plays: the files `train` and `held-out` of that folder
 // (llm/model/text/documents.h). NULL: the plays.
 bool bench_base_open_rows(struct bench_base *b, const char *path, const char *folder, uint32_t context, uint32_t batch);
+// The plays in the tokens of that GGUF file. Of `config`, it sets only the vocabulary.
+bool bench_base_open_tokens(struct bench_base *b, const char *path);
 // The preset `small` and the bytes of the plays, without a file or weights.
 bool bench_base_open_small(struct bench_base *b);
 void bench_base_close(struct bench_base *b);

@@ -13,6 +13,7 @@
 #include "bench/mesh_node.h"
 #include "bench/report.h"
 #include "bench/tasks.h"
+#include "bench/optimizers.h"
 #include "bench/profiles.h"
 #include "bench/tokens.h"
 #include "bench/units.h"
@@ -53,6 +54,7 @@ static const struct entry table[] = {
 #if HAS_LEARN
     {"learn", bench_learn, false, NULL},
 #endif
+    {"optimizers", bench_optimizers, false, BENCH_OPTIMIZERS_PARTS},
     {"profiles", bench_profiles, false, BENCH_PROFILES_PARTS},
     {"tokens", bench_tokens, false, BENCH_TOKENS_PARTS},
     {"units", bench_units, false, BENCH_UNITS_PARTS},

@@ -1,12 +1,9 @@
 #include "bench/profiles.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "bench/base.h"
+#include "bench/rounds.h"
 #include "core/defaults.h"
 #include "llm/model/files/merged.h"
-#include "llm/model/trainer.h"
 #include "runs/train/update/schedule.h"
 
 enum { QUARTERS = 4, SEEDS = 3, HELD_OUT_BYTES = 32768, HELD_OUT_TOKENS = 4096 };
@@ -32,35 +29,9 @@ struct study {
     const struct setting *setting;
     struct bench_base base;
     struct hyper_parameters hyper;
-    struct trainer *trainer;
-    struct inner_state state;
-    size_t elements;
-    float *params;
-    float *own, *change, *momentum;  // for several trainers
+    struct bench_rounds rounds;
     char why[CONFIG_WHY_SIZE];
 };
-
-// Each trainer begins with the shared parameters and without moments. The outer step takes their mean, in floats.
-static enum core_err train_round(struct study *s, struct train_task task)
-{
-    const uint32_t trainers = s->setting->trainers;
-    struct train_result result;
-    if (trainers == 1) return trainer_train_local(s->trainer, &task, &s->state, s->params, &result);
-    memset(s->change, 0, s->elements * sizeof *s->change);
-    task.ramp = schedule_ramp_steps(task.steps);
-    for (task.slot = 0; task.slot < trainers; task.slot++) {
-        memcpy(s->own, s->params, s->elements * sizeof *s->own);
-        inner_state_reset(&s->state);
-        const enum core_err err = trainer_train_local(s->trainer, &task, &s->state, s->own, &result);
-        if (err) return err;
-        for (size_t i = 0; i < s->elements; i++) s->change[i] += (s->params[i] - s->own[i]) / (float)trainers;
-    }
-    for (size_t i = 0; i < s->elements; i++) {
-        s->momentum[i] = s->hyper.outer_momentum * s->momentum[i] + s->change[i];
-        s->params[i] -= s->hyper.outer_rate * (s->change[i] + s->hyper.outer_momentum * s->momentum[i]);
-    }
-    return CORE_ERR_OK;
-}
 
 static enum core_err train(struct study *s, uint64_t seed, enum hip_profile profile, double losses[QUARTERS])
 {
@@ -70,19 +41,16 @@ static enum core_err train(struct study *s, uint64_t seed, enum hip_profile prof
     struct train_task task = {
         .data = &s->base.data, .seed = seed, .hyper = &s->hyper, .total_steps = s->setting->steps};
     task.steps = s->setting->trainers > 1 ? DEFAULT_STEPS : quarter;
-    tensors_init(c, seed, s->params);
-    inner_state_reset(&s->state);
-    if (s->momentum) memset(s->momentum, 0, s->elements * sizeof *s->momentum);
+    task.ramp = s->setting->trainers > 1 ? schedule_ramp_steps(task.steps) : 0;
+    struct bench_rounds *r = &s->rounds;
+    bench_rounds_begin(r, c, seed);
     enum core_err err =
-        s->setting->start == FROM_WHOLE ? merged_begin(s->base.base, c, s->params, s->why) : CORE_ERR_OK;
+        s->setting->start == FROM_WHOLE ? merged_begin(s->base.base, c, r->params, s->why) : CORE_ERR_OK;
     for (uint32_t i = 0; i < QUARTERS && !err; i++) {
-        trainer_set_profile(s->trainer, profile);
-        for (; task.first_step < (uint64_t)(i + 1) * quarter && !err; task.first_step += task.steps) {
-            task.round++;
-            err = train_round(s, task);
-        }
-        trainer_set_profile(s->trainer, HIP_PROFILE_REPRO_FP32);
-        if (!err) err = trainer_evaluate(s->trainer, s->params, &s->base.data, windows, NULL, NULL, &losses[i]);
+        trainer_set_profile(r->trainer, profile);
+        err = bench_rounds_take(r, &task, (uint64_t)(i + 1) * quarter);
+        trainer_set_profile(r->trainer, HIP_PROFILE_REPRO_FP32);
+        if (!err) err = trainer_evaluate(r->trainer, r->params, &s->base.data, windows, NULL, NULL, &losses[i]);
     }
     return err;
 }
@@ -126,28 +94,17 @@ static bool open_model(const struct bench *b, struct study *s)
     s->hyper = is_new ? hyper_defaults() : hyper_of_adapter();
     s->hyper.inner_rate = (float)t->rate;
     hyper_outer_carries(&s->hyper);
-    s->elements = tensors_elements(c);
     return true;
 }
 
 static enum core_err compare_setting(struct bench *b, struct study *s, struct hip_device *device)
 {
-    const bool is_shared = s->setting->trainers > 1;
     const struct model_weights *frozen = s->setting->start == FROM_FROZEN ? s->base.weights : NULL;
-    s->params = calloc(s->elements, (is_shared ? 4 : 1) * sizeof *s->params);
-    if (!s->params) return CORE_ERR_NO_MEMORY;
-    if (is_shared) {
-        s->own = s->params + s->elements;
-        s->change = s->own + s->elements;
-        s->momentum = s->change + s->elements;
-    }
-    enum core_err err = inner_state_open(&s->state, &s->base.config);
-    if (!err) err = trainer_open(&s->trainer, device, &s->base.config, frozen, HIP_PROFILE_REPRO_FP32, 0, s->why);
+    s->rounds.trainers = s->setting->trainers > 1 ? s->setting->trainers : 0;
+    enum core_err err = bench_rounds_open(&s->rounds, device, &s->base.config, frozen, s->why);
     const uint32_t only = bench_seed(b);
     for (uint32_t seed = only ? only : 1; seed <= (only ? only : SEEDS) && !err; seed++) err = compare_seed(b, s, seed);
-    trainer_close(s->trainer);
-    inner_state_close(&s->state);
-    free(s->params);
+    bench_rounds_close(&s->rounds);
     return err;
 }
 

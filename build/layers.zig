@@ -214,7 +214,7 @@ pub const llm = [_]Module{
         .parts = &.{ "lesson", "program" },
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "runs", "runs/train", "runs/train/public", "llm/jobs/train", "llm/record", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "node/atlas", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "llm/api", "llm/search", "runs", "runs/train", "runs/train/public", "runs/council", "llm/jobs/train", "llm/record", "node", "llm/node/models", "llm/node/inference", "llm/node/documents", "node/runs" },
         .libs = &.{"m"},
     },
     // Stewards and guests of public runs.
@@ -222,7 +222,7 @@ pub const llm = [_]Module{
         .name = "llm/node/public",
         .light = true,
         .threads = true,
-        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "runs/council", "llm/jobs/train", "llm/record", "node", "node/runs", "llm/node/models" },
+        .sees = &.{ "core", "client", "gossip", "gossip/reduce", "mesh", "sched", "mesh/store", "runs/ledger", "runs/ledger/chain", "runs/ledger/record", "hip", "hip/math", "runs/train/update", "llm/hip", "llm/model", "runs", "runs/train", "runs/train/public", "runs/council", "llm/jobs/train", "llm/record", "node", "node/runs", "llm/node/models" },
         .libs = &.{"m"},
     },
     // Has node/task/scripts start the scripts of programs' runs.

@@ -43,6 +43,12 @@ bool drivers_end(const struct drivers *d, const struct core_hash *run)
     return false;
 }
 
+struct slice drivers_mirrors(const struct drivers *d)
+{
+    DRIVERS_EACH(d, mirrors, return row->mirrors(own));
+    return (struct slice){0};
+}
+
 void drivers_going(const struct drivers *d)
 {
     DRIVERS_EACH(d, going, row->going(own));

@@ -99,6 +99,7 @@ struct driver {
     // Jobs within a run, which users see as runs: finds an unfinished one by the first digits of its id; cancels one.
     bool (*find_inner)(const void *own, const char *digits, struct core_hash *id);
     void (*cancel_inner)(void *own, const struct core_hash *id);
+    struct slice (*mirrors)(const void *own);  // that the stewards of a public mesh have voted for (core/mirrors.h)
     enum core_err (*propose)(void *own, const struct driver_proposal *p, struct core_hash *id);
 
     // ---- events ----
@@ -207,6 +208,7 @@ void drivers_work(const struct drivers *d, uint32_t what, struct slice payload);
 uint32_t drivers_reader(const struct drivers *d, enum message_type type);
 bool drivers_verb(const struct drivers *d, struct session *s, const char *verb);  // false: no verb has that name
 uint64_t drivers_next_ms(const struct drivers *d);
+struct slice drivers_mirrors(const struct drivers *d);
 void drivers_going(const struct drivers *d);
 bool drivers_news(const struct drivers *d);
 

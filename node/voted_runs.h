@@ -24,11 +24,15 @@ struct voted_runs {
 
     // ---- the runs of a public mesh, which are of another kind ----
     // The facts that voters need, with `name` (docs/reference/json.md). NULL: the description is invalid.
-    json_t *(*public_plan)(struct slice description);
+    json_t *(*public_plan)(struct slice description, uint32_t vouched);
     uint64_t (*public_rounds)(const struct job *job);  // number of closed rounds that this peer has
     // The serial of the last motion that the run has carried out. UINT64_MAX: it hasn't begun, or is finished.
     uint64_t (*public_motion_serial)(const struct job *job);
     bool (*public_is_void)(const struct job *job, uint64_t round);  // the run has gone back to before it
+    bool (*public_may_change)(const struct job *job);               // its rules let a vote change rounds and deadline
+    // Does this peer have all that a valid described run needs? If not, it fetches that, and the session reports the
+    // progress or fails. Ask again until then; `is_first`: the session hasn't asked before.
+    bool (*public_prepare)(struct runs *runs, struct session *s, struct slice description, bool is_first);
 };
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "tools/cli/client.h"
 #include "tools/cli/verbs.h"
+#include "tools/public_plan_text.h"
 
 enum { VOTERS_SIZE = 64 * 66, INDENT = 10 };
 
@@ -49,6 +50,17 @@ void proposal_what(const json_t *p, char out[PROPOSAL_WHAT_SIZE])
     else if (strcmp(act, "honest") == 0)
         snprintf(out, PROPOSAL_WHAT_SIZE, "count on %.0f honest guests in run %.8s%s%s", field_number(p, "honest", 0),
                  field_text(p, "run", ""), *name ? " " : "", name);
+    else if (strcmp(act, "rounds") == 0)
+        (void)snprintf(out, PROPOSAL_WHAT_SIZE, "train run %.8s%s%s for %.0f rounds in all", field_text(p, "run", ""),
+                       *name ? " " : "", name, field_number(p, "rounds", 0));
+    else if (strcmp(act, "deadline") == 0)
+        (void)snprintf(out, PROPOSAL_WHAT_SIZE, "give each round of run %.8s%s%s %.0f s", field_text(p, "run", ""),
+                       *name ? " " : "", name, field_number(p, "deadline_s", 0));
+    else if (strcmp(act, "vouch") == 0)
+        (void)snprintf(out, PROPOSAL_WHAT_SIZE, "change the vouches for these guests");
+    else if (strcmp(act, "mirrors") == 0)
+        (void)snprintf(out, PROPOSAL_WHAT_SIZE, "let guests fetch from %s",
+                       json_array_size(json_object_get(p, "mirrors")) ? "these mirrors" : "no mirror");
     else if (strcmp(act, "back") == 0)
         snprintf(out, PROPOSAL_WHAT_SIZE, "go back to before round %.0f of run %.8s%s%s", field_number(p, "round", 0),
                  field_text(p, "run", ""), *name ? " " : "", name);
@@ -77,13 +89,13 @@ static void print_public(const json_t *p)
 {
     const json_t *plan = json_object_get(p, "plan");
     char addresses[VOTERS_SIZE];
-    if (plan) {
-        print_more("model: %s, %.0f parameters", field_text(plan, "model", "?"), field_number(plan, "parameters", 0));
-        print_more("data: %s", field_text(plan, "data", "?"));
-        print_more("%.0f rounds of %.0f units, counting on %.0f honest guests", field_number(plan, "rounds", 0),
-                   field_number(plan, "units", 0), field_number(plan, "honest", 0));
-        print_more("chance of a wrong unit in a round: at most %.2g", field_number(plan, "wrong_chance", 0));
-    }
+    const json_t *guests = json_object_get(p, "guests");
+    if (plan && strcmp(field_text(p, "outcome", ""), "open") == 0) public_plan_print(stdout, plan);
+    for (size_t i = 0; i < json_array_size(guests); i++)
+        print_more("%s: %s", field_text(json_array_get(guests, i), "owner", "no vouch"),
+                   field_text(json_array_get(guests, i), "id", ""));
+    join_names(json_object_get(p, "mirrors"), NULL, "", addresses);
+    if (*addresses) print_more("%s", addresses);
     join_names(json_object_get(json_object_get(p, "joins"), "addresses"), NULL, "", addresses);
     if (*addresses) print_more("the newcomer is at %s", addresses);
     if (field_text(p, "waits_for_run", NULL))
@@ -181,7 +193,11 @@ int command_council_propose(struct call *call)
     const struct args *args = &call->args;
     json_t *answer, *fields = json_pack("{s:s, s:b}", "act", args->words[0], "anew", args_has(args, "anew"));
     if (args->word_count > 1) json_object_set_new(fields, "of", json_string(args->words[1]));
-    if (args->word_count > 2) json_object_set_new(fields, "to", json_string(args->words[2]));
+    uint64_t seconds;
+    if (args->word_count > 2 && strcmp(args->words[0], "deadline") == 0 && args_read_duration(args->words[2], &seconds))
+        json_object_set_new(fields, "to", json_sprintf("%llu", (unsigned long long)seconds));
+    else if (args->word_count > 2)
+        json_object_set_new(fields, "to", json_string(args->words[2]));
     if (args_has(args, "name")) json_object_set_new(fields, "name", json_string(args_text(args, "name", "")));
     if (args_has(args, "role")) json_object_set_new(fields, "role", json_string(args_text(args, "role", "")));
     if (args_has(args, "for"))
@@ -209,7 +225,7 @@ int command_council_vote(struct call *call)
     json_t *answer;
     const int status =
         client_ask(call, "council_vote", json_pack("{s:s, s:s}", "id", args->words[0], "vote", args->words[1]),
-                   CLIENT_PATIENCE_MS, &answer);
+                   -1, &answer);
     if (!answer) return status;
     if (call->out.json)
         output_json(json_incref(answer));

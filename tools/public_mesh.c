@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "core/bytes.h"
+#include "mesh/identity/public_link.h"
 #include "node/home/public_home.h"
 #include "node/home/settings.h"
 #include "tools/cli/client.h"
@@ -204,6 +205,18 @@ int public_mesh_invite(struct call *call)
 
 // ---- join ----
 
+static enum core_err name_mirrors(struct call *call, const struct node_join_options *options, struct node_failure *why)
+{
+    static struct public_link link;
+    char reason[TOKEN_WHY_MAX];
+    enum core_err err = public_link_decode(options->token, &link, reason);
+    if (!err && link.mirrors[0])
+        output_note(&call->out, "It downloads from these mirrors, which see its address, too: %s", link.mirrors);
+    if (!err) err = public_home_set_mirrors(options->home, link.mirrors);
+    if (err) node_failure_set(why, "free some space", "cannot write the home: %s", core_error_text(err));
+    return err;
+}
+
 enum core_err public_mesh_join(struct call *call, const struct node_join_options *options, struct node_created *created,
                                struct node_failure *why)
 {
@@ -224,5 +237,5 @@ enum core_err public_mesh_join(struct call *call, const struct node_join_options
                 is_steward ? "steward" : "guest", created->name, mesh);
     if (!is_steward)
         output_note(&call->out, "The stewards see this machine's address; its guest's name and credit become public.");
-    return CORE_ERR_OK;
+    return is_steward ? CORE_ERR_OK : name_mirrors(call, options, why);
 }

@@ -1,10 +1,17 @@
 #include "llm/model/config.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "core/check.h"
 #include "core/defaults.h"
 #include "llm/model/config_fields.h"
+
+// The first two have the shapes of SmolLM2, and the last that of TinyLlama.
+#define TOKEN_PRESET(title, layer_count, wide, head_count, key_heads, feed)                                        \
+    {.name = title, .family = FAMILY_LLAMA, .layers = layer_count, .width = wide, .heads = head_count,           \
+     .kv_heads = key_heads, .head_width = 64, .inner = feed, .vocab = 49152, .context = 1024, .batch = 16,       \
+     .tied = true, .rope_base = 10000, .norm_epsilon = 1e-5f}
 
 const struct model_config *config_preset(const char *name)
 {
@@ -31,6 +38,9 @@ const struct model_config *config_preset(const char *name)
          .tied = true,
          .rope_base = 10000,
          .norm_epsilon = 1e-5f},
+        TOKEN_PRESET("135m", 30, 576, 9, 3, 1536),
+        TOKEN_PRESET("360m", 32, 960, 15, 5, 2560),
+        TOKEN_PRESET("1b", 22, 2048, 32, 4, 5632),
     };
     for (size_t i = 0; i < sizeof presets / sizeof presets[0]; i++)
         if (strcmp(presets[i].name, name) == 0) return &presets[i];
@@ -65,6 +75,21 @@ struct hyper_parameters hyper_of_adapter(void)
     hyper.carry_state = false;
     hyper.residual_decay = 0;
     hyper_outer_carries(&hyper);
+    return hyper;
+}
+
+struct hyper_parameters hyper_of_muon(const struct model_config *config)
+{
+    struct hyper_parameters hyper = hyper_defaults();
+    hyper.carry_state = false;
+    hyper.residual_decay = 0;
+    hyper.warmup_steps = 20;
+    hyper.inner_rate = 0.012f * fminf(1, 128.0f / (float)config->width);
+    hyper.final_fraction = 0.02f;
+    hyper.muon_factor = 1;
+    hyper.muon_beta = 0.9f;
+    hyper.outer_rate = 0.5f;
+    hyper.outer_momentum = 0.7f;
     return hyper;
 }
 

@@ -15,6 +15,7 @@
 enum {
     CONFIG_NAME_SIZE = 32,               // with its final NUL
     CONFIG_WHY_SIZE = SETTING_WHY_SIZE,  // room for any message that these functions write
+    CONFIG_LINE_SIZE = 201,              // of a model file, with a final NUL
     CONFIG_LAYERS_MAX = 128,
     CONFIG_TENSORS_MAX = TENSORS_MAX,  // trained tensors
     CONFIG_VOCAB = 256,                // vocabulary of byte-level models
@@ -230,7 +231,7 @@ uint32_t config_targets(const struct model_config *config);
 // Rows (out) and columns (in) of a layer's matrix.
 void config_projection(const struct model_config *config, enum projection which, uint32_t *rows, uint32_t *columns);
 
-// "small" or "baby"; NULL for any other name.
+// "small" or "baby", or for tokens "135m", "360m" or "1b"; NULL for any other name.
 const struct model_config *config_preset(const char *name);
 
 // The defaults, as measured by bench/learn.c.
@@ -240,6 +241,9 @@ struct hyper_parameters hyper_defaults(void);
 // FILE`.
 struct hyper_parameters hyper_of_adapter(void);
 
+// Defaults for runs from nothing with Muon, the outer step included; measured with `mycel bench optimizers`.
+struct hyper_parameters hyper_of_muon(const struct model_config *config);
+
 // Sets the outer step for runs whose trainers keep no moments: outer momentum replaces them, with the same gain.
 void hyper_outer_carries(struct hyper_parameters *hyper);
 
@@ -247,9 +251,10 @@ void hyper_outer_carries(struct hyper_parameters *hyper);
 CORE_MUST_USE enum core_err config_check(const struct model_config *config, char *why);
 
 // A model file: `key = value` lines, `#` and `;` comments; keys are the fields of struct model_config (`tied` is yes or
-// no), and `preset = small|baby`, which must come first, to start from. USAGE with the line's number and reason in
-// `why`.
-CORE_MUST_USE enum core_err config_parse(const char *text, size_t size, struct model_config *config, char *why);
+// no), `tokenizer`, and `preset`, which must come first, to start from. `tokenizer` receives a path or a name on Hugging
+// Face, or "" for a model of bytes; the caller then sets `vocab`. USAGE with the line's number and reason in `why`.
+CORE_MUST_USE enum core_err config_parse(const char *text, size_t size, struct model_config *config,
+                                         char tokenizer[CONFIG_LINE_SIZE], char *why);
 
 bool config_same_form(const struct model_config *a, const struct model_config *b);
 // Whether such a model can be trained, by an adapter or `whole`; `why` gets the reason if not.

@@ -1,12 +1,15 @@
 // Model files: `key = value` lines that people write (config_parse).
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/text.h"
 #include "llm/model/config_fields.h"
 
-enum { LINE_MAX_SIZE = 200 };
+enum { LINE_MAX_SIZE = CONFIG_LINE_SIZE - 1 };
+
+static const char usual_tokenizer[] = "hf:HuggingFaceTB/SmolLM2-135M";
 
 static void trim(char **text)
 {
@@ -34,16 +37,17 @@ static enum core_err parse_value(const struct field *f, char *value, void *base,
     return CORE_ERR_OK;
 }
 
-// Model files are of models of bytes.
+// Model files have the fields of models of bytes, and grouped keys.
 static const struct field *find_field(const char *name, size_t length)
 {
-    const struct fields fields = fields_of_model(true);
+    const bool is_grouping = length == strlen("kv_heads") && memcmp(name, "kv_heads", length) == 0;
+    const struct fields fields = fields_of_model(!is_grouping);
     for (const struct field *f = fields.first; f < fields.first + fields.count; f++)
         if (strlen(f->name) == length && memcmp(f->name, name, length) == 0) return f;
     return NULL;
 }
 
-static enum core_err parse_line(char *text, int line, bool first, struct model_config *config, char *why)
+static enum core_err parse_line(char *text, int line, bool first, struct model_config *config, char *tokenizer, char *why)
 {
     char *equals = strchr(text, '=');
     if (!equals) return config_refuse(why, "line %d: expected 'key = value'", line);
@@ -54,9 +58,14 @@ static enum core_err parse_line(char *text, int line, bool first, struct model_c
     if (strcmp(key, "preset") == 0) {
         const struct model_config *preset = config_preset(value);
         if (!first) return config_refuse(why, "line %d: preset must come before every other key", line);
-        if (!preset) return config_refuse(why, "line %d: unknown preset '%.40s'; expected small or baby", line, value);
+        if (!preset) return config_refuse(why, "line %d: unknown preset '%.40s'; expected small, baby, 135m, 360m or 1b", line, value);
         *config = *preset;
+        if (preset->family != FAMILY_BYTES) memcpy(tokenizer, usual_tokenizer, sizeof usual_tokenizer);
         return CORE_ERR_OK;
+    }
+    if (strcmp(key, "tokenizer") == 0) {
+        (void)snprintf(tokenizer, CONFIG_LINE_SIZE, "%s", value);
+        return *value ? CORE_ERR_OK : config_refuse(why, "line %d: tokenizer needs a file or hf:OWNER/NAME", line);
     }
     if (strcmp(key, "name") == 0) {
         if (strlen(value) >= CONFIG_NAME_SIZE)
@@ -75,11 +84,22 @@ static bool sets_something(const char *comment)
     comment += strspn(comment, " \t");
     size_t length = strspn(comment, "abcdefghijklmnopqrstuvwxyz_");
     if (comment[length + strspn(comment + length, " \t")] != '=') return false;
-    return find_field(comment, length) != NULL;
+    return find_field(comment, length) || strncmp(comment, "tokenizer", length + !length) == 0;
 }
 
-enum core_err config_parse(const char *text, size_t size, struct model_config *config, char *why)
+static enum core_err settle_tokens(struct model_config *c, bool has_tokenizer, char *why)
 {
+    if (!has_tokenizer) return c->kv_heads ? config_refuse(why, "kv_heads needs a tokenizer") : CORE_ERR_OK;
+    if (c->width % c->heads) return config_refuse(why, "width %u is not a multiple of heads (%u)", c->width, c->heads);
+    c->family = FAMILY_LLAMA;
+    c->head_width = c->width / c->heads;
+    if (!c->kv_heads) c->kv_heads = c->heads;
+    return CORE_ERR_OK;
+}
+
+enum core_err config_parse(const char *text, size_t size, struct model_config *config, char tokenizer[CONFIG_LINE_SIZE], char *why)
+{
+    tokenizer[0] = 0;
     *config = *config_preset("small");
     memset(config->name, 0, sizeof config->name);
     memcpy(config->name, "custom", 6);
@@ -103,10 +123,11 @@ enum core_err config_parse(const char *text, size_t size, struct model_config *c
         *comment = 0;
         trim(&start);
         if (*start == 0 || *start == '[') continue;
-        enum core_err err = parse_line(start, line, first, config, why);
+        enum core_err err = parse_line(start, line, first, config, tokenizer, why);
         if (err) return err;
         first = false;
     }
     if (first) return config_refuse(why, "the model file sets nothing; it needs lines like 'layers = 4'");
-    return config_check(config, why);
+    const enum core_err err = settle_tokens(config, tokenizer[0], why);
+    return err ? err : config_check(config, why);
 }

@@ -14,6 +14,13 @@ struct dataset data_split(const uint8_t *text, uint64_t size)
         .train = text, .train_size = size - held, .held_out = text + (size - held), .held_out_size = held};
 }
 
+void data_take_list(struct dataset *data)
+{
+    data->list = (struct slice){data->train, data->train_size};
+    data->train = data->held_out;
+    data->train_size = data->held_out_size;
+}
+
 uint32_t data_token_size(const struct model_config *config)
 {
     return config->family == FAMILY_BYTES ? 1 : sizeof(uint32_t);

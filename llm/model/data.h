@@ -38,10 +38,16 @@ struct dataset {
     // Windows are chosen by their number of trained tokens (docs/specs/numerics.md), which needs an index of both
     // parts. Otherwise, in a packed part, and if no tokens are trained on, all windows are equally likely.
     bool by_learned;
+    // The list of a dataset with shards (data_shards.h), whose `train` is the held-out part again, so that it passes
+    // data_check. Nothing may train on that. Empty for any other dataset, and for the text of a round.
+    struct slice list;
 };
 
 // Splits a text: its last tenth is held out.
 struct dataset data_split(const uint8_t *text, uint64_t size);
+
+// Turns a dataset whose training part is a list of shards into the form with `list`.
+void data_take_list(struct dataset *data);
 
 // Tokens of each window if the training part is packed, else 0.
 uint64_t data_packed(const struct dataset *data, const struct model_config *config);

@@ -9,6 +9,7 @@
 #include "core/check.h"
 #include "runs/train/update/compress.h"
 #include "runs/train/update/schedule.h"
+#include "llm/model/muon.h"
 #include "llm/model/trainer_parts.h"
 
 // Parameters and residuals beyond this cannot be subtracted and scaled safely; training that gets here has diverged.
@@ -24,10 +25,13 @@ static uint64_t loss_bytes(const struct model_config *c)
     return (uint64_t)c->batch * c->context * sizeof(float);
 }
 
-// Four vectors of fp32, a line for the scalar.
+enum { SCALAR_ROOM = 64 };  // floats, so that what follows is aligned
+
+// Four vectors of fp32, the scalar, and Muon's buffers.
 static uint64_t vector_bytes(const struct model_config *c)
 {
-    return tensors_elements(c) * 4 * sizeof(float) + 64;
+    return tensors_elements(c) * 4 * sizeof(float) + SCALAR_ROOM * sizeof(float) +
+           (c->adapter.rank ? 0 : muon_memory(c));
 }
 
 static uint64_t state_bytes(const struct model_config *c)
@@ -37,9 +41,7 @@ static uint64_t state_bytes(const struct model_config *c)
 
 static uint64_t memory_with(const struct model_config *config, struct model_plan plan)
 {
-    // Only runs of byte models keep an inner state.
-    const uint64_t state = config->family == FAMILY_BYTES ? state_bytes(config) : 0;
-    return sizeof(struct trainer) + model_memory(config, plan) + vector_bytes(config) + state + window_bytes(config) +
+    return sizeof(struct trainer) + model_memory(config, plan) + vector_bytes(config) + window_bytes(config) +
            3 * loss_bytes(config);
 }
 
@@ -172,12 +174,12 @@ static enum core_err open_buffers(struct trainer *t, struct model_plan plan)
 {
     const struct model_config *c = &t->config;
     enum core_err err = hip_alloc(t->device, vector_bytes(c), &t->memory);
-    if (!err && c->family == FAMILY_BYTES) err = open_state(t);
     if (err) return err;
     float *at = t->memory;
     float **vectors[] = {&t->params, &t->grads, &t->m, &t->v};
     for (size_t i = 0; i < sizeof vectors / sizeof vectors[0]; i++, at += t->elements) *vectors[i] = at;
     t->scalar = at;
+    t->muon = c->adapter.rank ? NULL : at + SCALAR_ROOM;
     err = hip_stream_open(t->device, &t->stream);
     if (err) return err;
     hip_stream_profile(t->stream, t->profile);
@@ -262,10 +264,15 @@ static enum core_err gradient_norm(struct trainer *t, bool is_projected, float *
     return err ? err : isfinite(*norm) ? CORE_ERR_OK : CORE_ERR_NON_FINITE;
 }
 
-// AdamW over the whole vector: neighbouring tensors that decay alike go in one launch, padding included (it stays
-// zero).
-static void update_params(struct trainer *t, const struct hyper_parameters *hyper, float rate, float norm,
-                          uint64_t adam_step)
+static bool is_muons(const struct trainer *t, const struct hyper_parameters *hyper, const struct tensor *tensor)
+{
+    return hyper->muon_factor > 0 && muon_trains(&t->config, tensor);
+}
+
+// AdamW over all that Muon doesn't train: neighbouring tensors that are treated alike go in one launch, padding
+// included (it stays zero).
+static enum core_err update_params(struct trainer *t, const struct hyper_parameters *hyper, float rate, float norm,
+                                   uint64_t adam_step)
 {
     uint32_t count = tensors_count(&t->config);
     struct hip_adamw args = {
@@ -282,7 +289,7 @@ static void update_params(struct trainer *t, const struct hyper_parameters *hype
         uint64_t end = t->elements;
         for (last = i + 1; last < count; last++) {
             struct tensor next = tensors_at(&t->config, last);
-            if (next.decays == first.decays) continue;
+            if (next.decays == first.decays && is_muons(t, hyper, &next) == is_muons(t, hyper, &first)) continue;
             end = next.offset;
             break;
         }
@@ -292,8 +299,21 @@ static void update_params(struct trainer *t, const struct hyper_parameters *hype
         args.v = t->v + first.offset;
         args.count = end - first.offset;
         args.keep = first.decays ? 1.0f - rate * hyper->weight_decay : 1.0f;
-        hip_adamw(t->stream, &args);
+        if (!is_muons(t, hyper, &first)) hip_adamw(t->stream, &args);
     }
+    if (!(hyper->muon_factor > 0)) return CORE_ERR_OK;
+    check(t->muon);
+    const float own_rate = rate * hyper->muon_factor;
+    return muon_take_step(&(struct muon_step){.config = &t->config,
+                                              .stream = t->stream,
+                                              .memory = t->muon,
+                                              .params = t->params,
+                                              .grads = t->grads,
+                                              .momentum = t->m,
+                                              .grad_scale = args.grad_scale,
+                                              .beta = hyper->muon_beta,
+                                              .rate = own_rate,
+                                              .keep = 1.0f - own_rate * hyper->weight_decay});
 }
 
 // Reads the step's windows, and computes their losses and t->grads. At the end of a share, c->batch shrinks.
@@ -332,9 +352,9 @@ static enum core_err take_step(struct trainer *t, const struct train_task *task,
     if (err) return err;
     const float scheduled = schedule_rate(task->hyper, task->first_step + step, task->total_steps);
     const float rate = schedule_ramp(scheduled, step, task->steps, task->ramp);
-    update_params(t, task->hyper, rate, *norm, adam_step);
-    project(t, task, t->params);
-    return CORE_ERR_OK;
+    err = update_params(t, task->hyper, rate, *norm, adam_step);
+    if (!err) project(t, task, t->params);
+    return err;
 }
 
 // Moments and residual on the device; NULL: no moments, and the residual isn't read.

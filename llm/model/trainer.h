@@ -1,7 +1,7 @@
 // Trainer on one device: computes a round's inner steps, evaluates models, and repeats another trainer's steps to
 // verify them. One owner, one thread at a time (the device has threads of its own). Memory is allocated at
 // trainer_open; only a step with more windows than the model's batch allocates more, once, and so do retention
-// and an inner state of a model of tokens.
+// and an inner state.
 // Results are bit-identical for the same task, independent of threads, instruction set and earlier tasks.
 #ifndef LLM_MODEL_TRAINER_H
 #define LLM_MODEL_TRAINER_H

@@ -26,6 +26,7 @@ struct trainer {
     void *memory;                   // the device allocation that contains the following buffers
     float *params, *grads, *m, *v;  // each a flat vector
     float *scalar;                  // one result of a reduction
+    void *muon;                     // its buffers; NULL for an adapter
     // Only for tasks with an inner state, NULL before the first: in others these take the place of the moments.
     float *residual;  // begins their allocation
     float *start;     // the round's first parameters

@@ -9,6 +9,7 @@ enum core_err inner_steps_by(const struct inner_steps *s, struct trainer *traine
     const struct run_spec *spec = s->spec;
     char why[CONFIG_WHY_SIZE];
     check(s->params && s->update && (s->state || !run_spec_carries(spec)));
+    check(!s->data->list.size);
     // The run's creator chose the text: it may be too short, or for another model.
     enum core_err err = data_check(s->data, spec_model(spec), why);
     if (err) return err;

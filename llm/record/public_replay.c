@@ -192,6 +192,7 @@ static enum core_err replay_unit(struct replay *p, const struct public_manifest 
 {
     const struct public_unit unit = {.spec = &p->reader->spec,
                                      .model = &opener->model,
+                                     .rounds = public_rounds(&p->reader->spec, opener),
                                      .round = opener->round,
                                      .unit = number,
                                      .params = p->models.present.params,
@@ -230,7 +231,7 @@ static enum core_err check_sum(struct replay *p, const struct public_sum *sum, c
 }
 
 // `present` is the model that the round began with.
-static enum core_err replay_round(struct replay *p, uint64_t round)
+static enum core_err replay_round(struct replay *p, struct record_folder *f, uint64_t round)
 {
     struct public_manifest opener, closer;
     struct public_sum sum = {0};
@@ -239,6 +240,7 @@ static enum core_err replay_round(struct replay *p, uint64_t round)
     const bool is_whole = p->order->unit == PUBLIC_ALL_UNITS;
     bool sums = is_whole && public_manifest_steps(&closer);
     enum core_err err = sums ? public_sum_open(&sum, &p->reader->spec.training) : CORE_ERR_OK;
+    if (!err && closer.counted) err = record_bench_enter_round(&p->bench, f, &p->reader->spec.training, opener.round);
     for (uint32_t unit = 0; unit < PUBLIC_UNITS_MAX && !err && !p->wrong_round; unit++) {
         bool is_equal = false;
         if (!(closer.counted >> unit & 1) || (!is_whole && unit != p->order->unit)) continue;
@@ -272,7 +274,8 @@ static enum core_err check_latest(struct replay *p, struct record_folder *f)
     struct public_reader *r = p->reader;
     struct record_model model = {&r->spec.training, &r->run, r->head.round, p->models.present.params, {0}};
     struct slice rest;
-    enum core_err err = record_folder_latest(f, &r->head.model.params, &rest);
+    enum core_err err = record_folder_latest(f, RECORD_LATEST, &r->head.model.params, &rest);
+    if (!err && record_folder_lists(f, RECORD_OUTER)) err = record_folder_latest(f, RECORD_OUTER, &r->head.model.outer, &rest);
     if (err || !record_folder_lists(f, RECORD_MODEL)) return err;
     err = record_folder_file(f, RECORD_MODEL, &rest);
     if (!err && model.spec->has_base) err = record_folder_take_object(f, &model.spec->base, &model.base);
@@ -297,7 +300,7 @@ static enum core_err replay_all(struct replay *p, struct record_folder *f)
     if (err && !r->why[0])
         snprintf(r->why, RECORD_WHY_SIZE, "it can't be replayed: %s", *why ? why : core_error_text(err));
     for (uint64_t round = 1; round <= r->head.round && !err && !p->wrong_round; round++) {
-        if (round >= p->order->first && round <= p->order->last) err = replay_round(p, round);
+        if (round >= p->order->first && round <= p->order->last) err = replay_round(p, f, round);
         if (!err) err = public_models_reach(&p->models, r, round);
     }
     return err || p->wrong_round ? err : check_latest(p, f);
@@ -308,7 +311,7 @@ static enum core_err replay_all(struct replay *p, struct record_folder *f)
 static bool hides_model(const struct public_reader *r, const struct record_folder *f)
 {
     char path[PATH_MAX];
-    if (record_folder_lists(f, RECORD_MODEL) || r->head.wrong_round != PUBLIC_NO_ROUND) return false;
+    if (record_folder_lists(f, RECORD_MODEL) || !public_manifest_is_result(&r->head)) return false;
     return snprintf(path, sizeof path, "%s/" RECORD_MODEL, f->path) < PATH_MAX && access(path, F_OK) == 0;
 }
 

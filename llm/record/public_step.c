@@ -26,8 +26,8 @@ struct scale {
 // as far as itself.
 void public_plan_outer(struct run_spec *training)
 {
-    training->hyper.outer_rate = training->has_base ? 1 : 0.7f;
-    training->hyper.outer_momentum = training->has_base ? 0.5f : 0.9f;
+    training->hyper.outer_rate = run_spec_pretrained(training) ? 1 : 0.7f;
+    training->hyper.outer_momentum = run_spec_pretrained(training) ? 0.5f : 0.9f;
 }
 
 static float momentum_after(const struct hyper_parameters *hyper, uint32_t trained)

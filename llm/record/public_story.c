@@ -30,8 +30,8 @@ json_t *public_story_wrong_work(const struct public_reader *r)
 {
     char run[2 * CORE_HASH_SIZE + 1];
     const unsigned long long round = r->head.wrong_round + 1;
-    if (r->head.wrong_round == PUBLIC_NO_ROUND) return json_null();
     hex_encode(run, r->run.bytes, sizeof r->run.bytes);
+    if (r->head.wrong_round == PUBLIC_NO_ROUND) return public_unchecked_json(&r->head);
     return wrong_work_json(run, round, "found", "the stewards' replays have proved it wrong since",
                            json_sprintf("the stewards can vote to go back to before round %llu", round));
 }
@@ -75,7 +75,7 @@ static void add_settings(const struct public_reader *r, json_t *o)
     json_object_set_new(o, "dataset", json_hash(&s->dataset));
     json_object_set_new(o, "claims", record_claims_json(&s->claims));
     json_object_set_new(o, "profile", is_known ? json_string(hip_profile_name(profile)) : json_null());
-    json_object_set_new(o, "plan", public_plan_json(&r->spec, r->head.honest));
+    json_object_set_new(o, "plan", public_plan_json(&r->spec, &r->head, r->head.vouched));
 }
 
 static void add_results(const struct public_reader *r, json_t *o)
@@ -115,7 +115,7 @@ json_t *public_story(const struct public_reader *r)
                   json_path(r->spec.training.name), "public", true, "log", log, "entries", height + 1, "height", height,
                   "stage", public_stage_name(m->stage), "ending",
                   m->stage == PUBLIC_TRAINING ? NULL : public_ending_name(m->ending), "round", (json_int_t)m->round,
-                  "trained", (json_int_t)m->model.trained, "rounds", (json_int_t)r->spec.training.rounds);
+                  "trained", (json_int_t)m->model.trained, "rounds", (json_int_t)public_rounds(&r->spec, m));
     json_t *stewards = json_array();
     for (uint32_t i = 0; i < m->stewards.count; i++)
         json_array_append_new(stewards, steward_json(r, &m->stewards.ids[i]));

@@ -8,10 +8,10 @@ struct inner_steps public_unit_steps(const struct public_unit *unit)
 {
     const struct run_spec *training = &unit->spec->training;
     const uint32_t count = training->hyper.inner_steps;
-    check(unit->unit < PUBLIC_UNITS_MAX);
+    check(unit->unit < PUBLIC_UNITS_MAX && unit->rounds > 0);
     // The rate follows the outer steps, not the rounds: a round without a counted unit teaches nothing.
     const struct round_steps steps = {.first = (uint64_t)unit->model->trained * count,
-                                      .total = (uint64_t)training->rounds * count,
+                                      .total = (uint64_t)unit->rounds * count,
                                       .count = count,
                                       .ramp = training->ramp};
     return (struct inner_steps){.spec = training,

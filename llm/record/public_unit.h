@@ -11,6 +11,7 @@
 struct public_unit {
     const struct public_spec *spec;
     const struct public_model *model;  // of the manifest that opened the round
+    uint32_t rounds;                   // public_rounds of that manifest
     uint64_t round;
     uint32_t unit;               // below PUBLIC_UNITS_MAX
     const float *params;         // that `model` names, as a flat vector

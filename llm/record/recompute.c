@@ -21,6 +21,7 @@ void record_bench_close(struct record_bench *b)
     free(b->params);
     free(b->update);
     free(b->residual);
+    free(b->round_text);
 }
 
 static enum core_err load_params(struct record_folder *f, const struct record_unit *unit, float *params)
@@ -52,7 +53,10 @@ static enum core_err load_data(struct record_folder *f, const struct run_spec *s
         const uint64_t sizes[2] = {index.parts[0].size, index.parts[1].size};
         b->data = (struct dataset){
             .train = bytes.data, .train_size = sizes[0], .held_out = bytes.data + sizes[0], .held_out_size = sizes[1]};
-        err = spec_model(spec)->family == FAMILY_BYTES ? CORE_ERR_OK : index_texts(b, sizes);
+        if (spec_shards(spec)->count) data_take_list(&b->data);
+        b->list = b->data.list;
+        if (b->list.size && !run_spec_fits_list(spec, b->list)) err = CORE_ERR_VERIFY_FAILED;
+        if (!err && !b->list.size && spec_model(spec)->family != FAMILY_BYTES) err = index_texts(b, sizes);
         if (!err) err = data_check(&b->data, spec_model(spec), why);
     }
     object_index_free(&index);
@@ -94,6 +98,28 @@ enum core_err record_bench_open(struct record_bench *b, struct record_folder *f,
     if (!err && run_spec_frozen(spec)) err = load_base(f, spec, &b->base, why);
     if (!err && run_spec_carries(spec)) err = inner_state_open(&b->state, spec_model(spec));
     return err ? err : open_trainer(b, spec, why);
+}
+
+enum core_err record_bench_enter_round(struct record_bench *b, struct record_folder *f, const struct run_spec *spec,
+                                       uint64_t round)
+{
+    const struct data_shards *shards = spec_shards(spec);
+    if (!shards->count) return CORE_ERR_OK;
+    if (!b->round_text) b->round_text = malloc((size_t)shards->width * DATA_SHARD_LIMIT);
+    enum core_err err = b->round_text ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+    b->data = (struct dataset){.train = b->round_text, .held_out = b->data.held_out, .held_out_size = b->data.held_out_size};
+    for (uint32_t i = 0; i < shards->width && !err; i++) {
+        const struct core_hash root = run_spec_shard(spec, b->list, data_shards_first(shards, round) + i);
+        struct slice bytes = {0};
+        err = record_has(&f->record, &root) ? record_folder_take_object(f, &root, &bytes) : CORE_ERR_NOT_FOUND;
+        if (!err && (bytes.size > DATA_SHARD_LIMIT || bytes.size % sizeof(uint32_t))) err = CORE_ERR_VERIFY_FAILED;
+        if (!err && bytes.size) memcpy(b->round_text + b->data.train_size, bytes.data, bytes.size);
+        b->data.train_size += bytes.size;
+        record_file_free(bytes);
+    }
+    if (err == CORE_ERR_NOT_FOUND)
+        (void)snprintf(f->why, sizeof f->why, "a shard of round %llu's data isn't here", (unsigned long long)round + 1);
+    return err;
 }
 
 uint32_t record_committed_tensors(struct record_folder *f, const struct commit *commit, struct core_hash *out)
@@ -138,7 +164,8 @@ static enum core_err take_unit_steps(struct record_bench *b, struct record_folde
                                       .sparse = unit->manifest.sparse,
                                       .state = b->state.m ? &b->state : NULL,
                                       .update = b->update};
-    const enum core_err err = load_params(f, unit, b->params);
+    enum core_err err = load_params(f, unit, b->params);
+    if (!err) err = record_bench_enter_round(b, f, spec, unit->commit.round);
     return err ? err : inner_steps_by(&steps, b->trainer, NULL, NULL, &result);
 }
 

@@ -17,6 +17,8 @@ struct record_bench {
     struct inner_state state;  // a fresh state, only for runs that keep one
     struct dataset data;
     struct text_index seen[2];
+    struct slice list;    // of the data's shards; empty: it has none
+    uint8_t *round_text;  // malloc'd: the shards of a round, which are then the training part of `data`
     float *params;  // malloc'd by its user, or NULL
     int8_t *update;
     int8_t *residual;  // of the last unit that was encoded; NULL: none
@@ -25,6 +27,9 @@ struct record_bench {
 // Opens a zeroed bench with the folder's data and pretrained model. Close it in any case. `why`: CONFIG_WHY_SIZE bytes.
 CORE_MUST_USE enum core_err record_bench_open(struct record_bench *b, struct record_folder *f,
                                               const struct run_spec *spec, char *why);
+// Reads the shards of a round, if the run has any. NOT_FOUND: the folder lacks one.
+CORE_MUST_USE enum core_err record_bench_enter_round(struct record_bench *b, struct record_folder *f,
+                                                     const struct run_spec *spec, uint64_t round);
 void record_bench_close(struct record_bench *b);
 
 struct recomputed {

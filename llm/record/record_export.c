@@ -45,7 +45,7 @@ enum core_err record_model_export(const struct record_model *model, enum export_
     struct model_base *base = NULL;
     char run[2 * CORE_HASH_SIZE + 1];
     hex_encode(run, model->run->bytes, sizeof model->run->bytes);
-    enum core_err err = model->spec->has_base ? model_base_open(&base, model->base, why) : CORE_ERR_OK;
+    enum core_err err = model->spec->has_base ? model_base_open_any(&base, model->base, why) : CORE_ERR_OK;
     if (!err && base) err = model_base_fits(base, config, why);
     const struct export_order order = {.base = base,
                                        .trained = config,

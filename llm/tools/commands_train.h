@@ -71,6 +71,8 @@ static const struct flag train_flags[] = {
     {"weight", 0, FLAG_NUMBER, "N", "share of time, relative to your other runs " USUAL(RUN_WEIGHT), false},
     {"detach", 0, FLAG_SWITCH, NULL, "start in the background and print the id", false},
     {"propose", 0, FLAG_SWITCH, NULL, "start only after a majority vote (mycel council)", false},
+    {"optimizer", 0, FLAG_TEXT, "NAME", "of a new model's matrices: muon or adamw", false},
+    {"dry-run", 0, FLAG_SWITCH, NULL, "print the plan, and start nothing", false},
     {"honest", 0, FLAG_NUMBER, "N", "public mesh: honest guests that you count on", false},
 };
 

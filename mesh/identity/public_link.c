@@ -9,7 +9,7 @@
 
 static const struct token_form form = {.prefix = PREFIX "1", .noun = "link", .body_max = PUBLIC_LINK_MAX};
 
-size_t public_link_encode(const struct core_hash *mesh, const struct roster *roster, char out[PUBLIC_LINK_TEXT_MAX])
+size_t public_link_encode(const struct core_hash *mesh, const struct roster *roster, struct slice mirrors, char out[PUBLIC_LINK_TEXT_MAX])
 {
     uint8_t body[PUBLIC_LINK_MAX];
     struct writer w = writer_over(body, sizeof body);
@@ -20,6 +20,7 @@ size_t public_link_encode(const struct core_hash *mesh, const struct roster *ros
         write_bytes(&w, roster->stewards[i].id.bytes, CORE_ID_SIZE);
         card_addresses_write(&w, &roster->stewards[i].addresses);
     }
+    if (mirrors.size) write_bytes(&w, mirrors.data, mirrors.size);
     check(!w.overflowed);
     return token_text_encode(&form, (struct slice){body, w.size}, out);
 }
@@ -42,7 +43,11 @@ static bool read_body(struct reader *r, struct public_link *out)
         if (!card_addresses_read(r, &s->addresses)) return false;
         if (roster->count && id_compare(&s[-1].id, &s->id) >= 0) return false;
     }
-    return reader_finished(r);
+    struct mirrors mirrors;
+    const struct slice rest = {r->data + r->at, r->size - r->at};
+    if (r->failed || !mirrors_read(rest, &mirrors)) return false;
+    memcpy(out->mirrors, rest.data, rest.size);
+    return true;
 }
 
 enum core_err public_link_decode(const char *text, struct public_link *out, char why[TOKEN_WHY_MAX])

@@ -19,6 +19,7 @@
 #include "node/net/network.h"
 #include "node/protocol.h"
 #include "node/net/relays.h"
+#include "node/driver.h"
 #include "node/home/self.h"
 #include "node/runtime.h"
 
@@ -229,7 +230,7 @@ static void invite_revoke(const struct work_parts *p, struct session *s)
 void verb_invite(const struct work_parts *p, struct session *s)
 {
     const char *action = session_text(s, "action");
-    if (verbs_public_invite(p->self, s)) return;
+    if (verbs_public_invite(p->self, drivers_mirrors(p->drivers), s)) return;
     if (!action || strcmp(action, "create") == 0)
         invite_create(p, s);
     else if (strcmp(action, "ls") == 0)

@@ -76,13 +76,13 @@ static bool is_private(const struct roster *roster)
     return false;
 }
 
-bool verbs_public_invite(const struct self *self, struct session *s)
+bool verbs_public_invite(const struct self *self, struct slice mirrors, struct session *s)
 {
     const bool is_public = charter_is_public(&self->charter), asks_public = session_flag(s, "public");
     if (is_public && asks_public) {
         char link[PUBLIC_LINK_TEXT_MAX];
         const struct roster *roster = &self->revoked.roster;
-        public_link_encode(&self->charter.id, roster, link);
+        public_link_encode(&self->charter.id, roster, mirrors, link);
         session_end(s, 0,
                     json_pack("{s:s, s:o, s:i, s:s}", "link", link, "mesh", json_hash(&self->charter.id), "stewards",
                               (int)roster->count, "reach", is_private(roster) ? "network" : "any"));

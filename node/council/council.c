@@ -203,7 +203,11 @@ static void about_what(const struct council_part *c, json_t *o, const struct cou
     case COUNCIL_DROP:  // its name is added below
     case COUNCIL_HONEST:
     case COUNCIL_BACK:
-    case COUNCIL_REPLACE: break;  // council_public_about reports these three
+    case COUNCIL_ROUNDS:
+    case COUNCIL_DEADLINE:
+    case COUNCIL_VOUCH:
+    case COUNCIL_MIRRORS:
+    case COUNCIL_REPLACE: break;  // council_public_about reports these
     case COUNCIL_TRUST:
     case COUNCIL_ADMIT:
         json_object_set_new(o, p->act == COUNCIL_TRUST ? "signs" : "sponsor", json_boolean(p->on));
@@ -231,7 +235,8 @@ json_t *council_item_json(const struct council_part *c, const struct council_ite
         [COUNCIL_TRUST] = "trust",    [COUNCIL_SHUT] = "shut-out", [COUNCIL_ADMIT] = "admit",
         [COUNCIL_ROLE] = "sponsor",   [COUNCIL_CHANGE] = "change", [COUNCIL_TAKE] = "unsponsor",
         [COUNCIL_DROP] = "drop",      [COUNCIL_HONEST] = "honest", [COUNCIL_BACK] = "back",
-        [COUNCIL_REPLACE] = "replace"};
+        [COUNCIL_REPLACE] = "replace", [COUNCIL_ROUNDS] = "rounds", [COUNCIL_DEADLINE] = "deadline",
+ [COUNCIL_VOUCH] = "vouch", [COUNCIL_MIRRORS] = "mirrors"};
     static const char *const outcomes[] = {"open", "adopted", "refused", "void"};
     char by[64];
     json_t *o = json_pack("{s:o, s:s, s:s, s:s}", "id", json_hash(&item->id), "act", acts[item->what.act], "by",

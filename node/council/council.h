@@ -118,6 +118,10 @@ bool council_public_read(struct council_part *c, struct session *s, struct counc
 // REFUSED: this peer has no seat, or it changes a run; MALFORMED: it is no public run; LIMIT: too many proposals.
 CORE_MUST_USE enum core_err council_public_may_start(const struct council_part *c, const struct council_proposal *p);
 
+// ---- council_guests.c: vouches and mirrors ----
+bool council_guests_read(struct session *s, struct council_proposal *p);  // as council_public_read
+void council_guests_about(json_t *o, const struct council_proposal *p);
+
 // ---- council_roster.c ----
 void council_roster_tick(struct council_part *c, const struct job *now);
 // The run for whose progress this steward waits before it signs an adopted replacement; NULL: none.

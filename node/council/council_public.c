@@ -13,13 +13,17 @@
 #include "node/runtime.h"
 #include "node/voted_runs.h"
 
+static const char unchangeable[] = "a run that began with 2.0 keeps its rounds and its deadline";
+
 // ---- runs ----
 
 // NULL: it isn't a valid public run.
 static json_t *plan_of(const struct council_part *c, struct slice description)
 {
     const struct voted_runs *voted = c->parts->voted_runs;
-    return voted ? voted->public_plan(description) : NULL;
+    struct council_vouch vouches[COUNCIL_VOUCHED_MAX];
+    const uint32_t vouched = council_now(c) ? council_vouches(council_now(c), UINT64_MAX, vouches) : 0;
+    return voted ? voted->public_plan(description, vouched) : NULL;
 }
 
 // Is this the proposal by which its run was adopted?
@@ -80,6 +84,10 @@ const char *council_public_fault(const struct council_part *c, const struct coun
         if (card_decode(p->card, &card) || !id_equal(&card.key, &p->joins)) return "its card is invalid";
         return strcmp(card.mesh_name, c->self->charter.name) ? "its card is for another mesh" : NULL;
     }
+    if (council_is_about_mesh(p->act)) return NULL;
+    const struct job *run = peer_job_find(c->protocol->peer, &p->object, NULL);
+    const bool is_new_act = p->act == COUNCIL_ROUNDS || p->act == COUNCIL_DEADLINE;
+    if (is_new_act && run && !c->parts->voted_runs->public_may_change(run)) return unchangeable;
     // A quorum that has removed a run could adopt a decision about it, but not carry it out.
     if (p->act != COUNCIL_START)
         return item->outcome == COUNCIL_OPEN && tombstones_has(peer_tombstones(c->protocol->peer), &p->object)
@@ -135,9 +143,13 @@ void council_public_about(const struct council_part *c, json_t *o, const struct 
         about_plan(c, o, item);
     else if (p->act == COUNCIL_REPLACE)
         about_replacement(c, o, p);
+    else if (council_is_about_mesh(p->act))
+        council_guests_about(o, p);
     else
         about_run(c, o, &p->object);
     if (p->act == COUNCIL_HONEST) json_object_set_new(o, "honest", json_integer((json_int_t)p->value));
+    if (p->act == COUNCIL_ROUNDS) json_object_set_new(o, "rounds", json_integer((json_int_t)p->value));
+    if (p->act == COUNCIL_DEADLINE) json_object_set_new(o, "deadline_s", json_number((double)p->value / 1000));
     if (p->act == COUNCIL_BACK) json_object_set_new(o, "round", json_integer((json_int_t)p->value + 1));
     const struct job *awaited = council_roster_awaits(c, item);
     if (awaited) json_object_set_new(o, "waits_for_run", json_hash(&awaited->run));
@@ -194,6 +206,20 @@ static bool read_number(struct session *s, const char *what, uint64_t least, uin
 static bool read_honest(struct council_part *c, struct session *s, struct council_proposal *p)
 {
     return read_run(c, s, p) && read_number(s, "the number of honest guests", 0, COUNCIL_HONEST_MAX, &p->value);
+}
+
+static bool read_length(struct council_part *c, struct session *s, struct council_proposal *p)
+{
+    if (!read_run(c, s, p)) return false;
+    const struct job *run = peer_job_find(c->protocol->peer, &p->object, NULL);
+    if (run && !c->parts->voted_runs->public_may_change(run)) {
+        session_fail(s, CORE_ERR_REFUSED, "continue it by `mycel train --from RUN --propose`", "%s", unchangeable);
+        return false;
+    }
+    if (p->act == COUNCIL_ROUNDS) return read_number(s, "the number of rounds", 1, COUNCIL_ROUNDS_MAX, &p->value);
+    if (!read_number(s, "the deadline in seconds", 1, COUNCIL_DEADLINE_MOST_MS / 1000, &p->value)) return false;
+    p->value *= 1000;
+    return true;
 }
 
 static bool read_back(struct council_part *c, struct session *s, struct council_proposal *p)
@@ -263,12 +289,12 @@ bool council_public_read(struct council_part *c, struct session *s, struct counc
         council_fail_public(s, "--anew");
         return false;
     }
-    if (now && council_is_spent(now, &c->self->key.id, node_wall_ms())) {
+    if (now && council_is_spent(now, &c->self->key.id, p->act, node_wall_ms())) {
         session_fail(s, CORE_ERR_LIMIT, "let another steward propose it", "a steward can make %d proposals a day",
                      COUNCIL_DAILY_MAX);
         return false;
     }
-    if (now && council_is_busy_with(now, &c->self->key.id)) {
+    if (now && council_is_busy_with(now, &c->self->key.id, p->act)) {
         session_fail(s, CORE_ERR_LIMIT, "the stewards must decide one first: 'mycel council ls'",
                      "this steward has too many open proposals");
         return false;
@@ -278,8 +304,12 @@ bool council_public_read(struct council_part *c, struct session *s, struct counc
     case COUNCIL_HONEST: return read_honest(c, s, p);
     case COUNCIL_BACK: return read_back(c, s, p);
     case COUNCIL_REPLACE: return read_replace(c, s, p);
+    case COUNCIL_ROUNDS:
+    case COUNCIL_DEADLINE: return read_length(c, s, p);
+    case COUNCIL_VOUCH:
+    case COUNCIL_MIRRORS: return council_guests_read(s, p);
     default:
-        session_fail(s, CORE_ERR_REFUSED, "its stewards can propose a run, end, honest, back and replace",
+        session_fail(s, CORE_ERR_REFUSED, "`mycel help council propose` lists what its stewards can propose",
                      "a public mesh doesn't vote on '%s'", session_text(s, "act"));
         return false;
     }
@@ -293,7 +323,7 @@ enum core_err council_public_may_start(const struct council_part *c, const struc
     if (!plan) return CORE_ERR_MALFORMED;
     json_decref(plan);
     const struct core_id *self = &c->self->key.id;
-    const bool is_full = now && (council_is_busy_with(now, self) || council_waiting_limit(now, self) ||
-                                 council_is_spent(now, self, node_wall_ms()));
+    const bool is_full = now && (council_is_busy_with(now, self, p->act) || council_waiting_limit(now, self) ||
+                                 council_is_spent(now, self, p->act, node_wall_ms()));
     return is_full ? CORE_ERR_LIMIT : CORE_ERR_OK;
 }

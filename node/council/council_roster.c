@@ -87,7 +87,7 @@ const struct job *council_roster_awaits(const struct council_part *c, const stru
         run = start->outcome == COUNCIL_ADOPTED ? peer_job_find(c->protocol->peer, &start->run, NULL) : NULL;
         if (!run || council_has_stranded(now, run, in_force)) continue;
         struct council_motion m = {.serial = c->parts->voted_runs->public_motion_serial(run)};
-        while (council_motion_after(now, &run->run, m.serial, &m) && m.serial < item->closed)
+        while (council_motion_after(now, &run->run, m.serial, 0, &m) && m.serial < item->closed)
             if (m.act == COUNCIL_REPLACE) return run;
     }
     return NULL;

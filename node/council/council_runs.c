@@ -45,11 +45,7 @@ void council_run_end(const struct council_part *c, const struct core_hash *run)
 bool council_ends(const struct council_part *c, const struct core_hash *run)
 {
     const struct job *now = council_now(c);
-    const struct council_item *item;
-    for (uint32_t i = 0; now && (item = council_at(now, i)); i++)
-        if (item->outcome == COUNCIL_ADOPTED && item->what.act == COUNCIL_END && hash_equal(&item->what.object, run))
-            return true;
-    return false;
+    return now && council_has_ended(now, run);
 }
 
 // ---- other settings ----

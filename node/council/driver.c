@@ -46,6 +46,11 @@ static bool accepts(const void *own, const void *spec)
     return !self_is_guest(self) && council_is_ours(&self->charter, spec);
 }
 
+static struct slice mirrors(const void *own)
+{
+    return council_now(own) ? council_mirrors(council_now(own)) : (struct slice){0};
+}
+
 static void public_link(void *own, const struct core_id *id, bool is_up)
 {
     if (is_up) council_roster_offer(own, id);
@@ -81,6 +86,7 @@ const struct driver council_driver = {
     .open = open,
     .accepts = accepts,
     .ends = ends,
+    .mirrors = mirrors,
     .propose = propose,
     .start = start,
     .message = message,

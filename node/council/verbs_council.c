@@ -244,6 +244,11 @@ static const struct {
     {"honest", COUNCIL_HONEST, read_stewards_act},
     {"back", COUNCIL_BACK, read_stewards_act},
     {"replace", COUNCIL_REPLACE, read_stewards_act},
+    {"rounds", COUNCIL_ROUNDS, read_stewards_act},
+    {"deadline", COUNCIL_DEADLINE, read_stewards_act},
+    {"vouch", COUNCIL_VOUCH, read_stewards_act},
+    {"unvouch", COUNCIL_VOUCH, read_stewards_act},
+    {"mirrors", COUNCIL_MIRRORS, read_stewards_act},
 };
 
 static bool read_proposal(struct council_part *c, struct session *s, struct council_proposal *p)
@@ -346,6 +351,22 @@ static bool may_vote_in_public(const struct council_part *c, struct session *s, 
     return false;
 }
 
+static void vote_again(struct session *s, uint64_t now_ms)
+{
+    (void)now_ms;
+    verb_council_vote(s->state, s);
+}
+
+// A steward's yes promises that it can do the run's work without the proposer. False: the session waits or has failed.
+static bool is_ready_for_run(struct council_part *c, struct session *s, const struct council_item *item)
+{
+    if (!charter_is_public(&c->self->charter) || item->what.act != COUNCIL_START) return true;
+    const bool is_first = !s->state;
+    s->state = c;
+    s->hooks = (struct session_hooks){.tick = vote_again};
+    return c->parts->voted_runs->public_prepare(c->runs, s, item->what.description, is_first);
+}
+
 void verb_council_vote(struct council_part *c, struct session *s)
 {
     const struct council_item *item = council_has_seat(c, s) ? item_named(c, s) : NULL;
@@ -368,6 +389,7 @@ void verb_council_vote(struct council_part *c, struct session *s)
         return;
     }
     if (charter_is_public(&c->self->charter) && !may_vote_in_public(c, s, item, at, choice[0] == 'y')) return;
+    if (choice[0] == 'y' && !is_ready_for_run(c, s, item)) return;
     council_vote_write(&w, &(struct council_vote){choice[0] == 'y', node_wall_ms()});
     const struct core_hash proposal = item->id;
     const enum core_err err = peer_say(c->protocol->peer, &council_now(c)->run, item->opened, COUNCIL_VOTES,

@@ -195,6 +195,8 @@
       "it tries again by itself")                                                                                      \
     X(GUEST_WRONG, "guest-wrong", RUNS, FAIL, "its device computes wrongly: a result differs from the stewards' own",  \
       "run `mycel hw --test`")                                                                                         \
+    X(STEWARD_DIFFERS, "steward-differs", RUNS, FAIL, "a result of this steward differs from the stewards' verdict",   \
+      "run `mycel hw --test` on it")                                                                                   \
     X(RUN_UNFIT, "run-unfit", RUNS, FAIL, "it cannot train in run {run}: {why}",                                       \
       "`mycel down`, then `mycel up --memory SIZE` with more; or train a smaller model")                               \
     X(DISK_FULL, "disk-full", DISK, FAIL, "its disk is full: {free} free of {size} for {home}",                        \

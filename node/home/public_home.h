@@ -22,6 +22,10 @@ CORE_MUST_USE enum core_err public_home_found(const char *path, const struct car
 CORE_MUST_USE enum core_err public_home_join(const struct node_join_options *o, struct node_created *created,
                                              bool *is_steward, struct node_failure *why);
 
+// The mirrors that `join` has named to a guest's owner. Its peer may be running. Errors of home_write.
+#define PUBLIC_HOME_MIRRORS "mirrors"
+CORE_MUST_USE enum core_err public_home_set_mirrors(const char *home, const char *mirrors);
+
 // ---- for public_home.c and public_join.c ----
 // Opens and locks a home that has a card, and reads the card and the key.
 CORE_MUST_USE enum core_err public_home_open(struct home *home, const char *path, struct card *card,

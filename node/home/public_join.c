@@ -148,6 +148,14 @@ static enum core_err join(struct inquiry *q, struct node_created *created, bool 
     return err;
 }
 
+enum core_err public_home_set_mirrors(const char *home, const char *mirrors)
+{
+    struct home unlocked = {.lock = -1};
+    (void)snprintf(unlocked.path, sizeof unlocked.path, "%s", home);
+    if (!*mirrors && !home_has(&unlocked, PUBLIC_HOME_MIRRORS)) return CORE_ERR_OK;
+    return home_write(&unlocked, PUBLIC_HOME_MIRRORS, (struct slice){(const uint8_t *)mirrors, strlen(mirrors)});
+}
+
 enum core_err public_home_join(const struct node_join_options *o, struct node_created *created, bool *is_steward,
                                struct node_failure *why)
 {

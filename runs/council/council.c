@@ -85,7 +85,7 @@ static bool plan_next(const struct council *c, struct slice *bytes, struct state
         *bytes = c->waiting[i];
         const bool votes = council_has(c->seats, c->count, &statement->author) ||
                            (council_has(ids, there, &statement->author) && !job_ephemeral(c->job, &statement->author));
-        if (votes && council_open_of(c, &statement->author) < OPEN_EACH) return true;
+        if (votes && council_open_of(c, &statement->author, COUNCIL_START) < OPEN_EACH) return true;
     }
     return false;
 }
@@ -108,7 +108,7 @@ static bool plan_stewards_open(const struct council *c, uint64_t unix_ms, struct
     for (uint32_t i = 0; i < c->waiting_count; i++) {
         const bool sound = !statement_read(c->waiting[i], &statement) && !council_proposal_read(statement.body, &p);
         check(sound);  // take_proposal has checked it
-        if (p.made_ms > unix_ms + CLOCKS_MS / 2 || council_open_of(c, &statement.author) >= OPEN_EACH) continue;
+        if (p.made_ms > unix_ms + CLOCKS_MS / 2 || council_open_of(c, &statement.author, p.act) >= OPEN_EACH) continue;
         v->kind = COUNCIL_OPENS;
         v->statement = c->waiting[i];
         v->closes_ms = (p.made_ms > unix_ms ? p.made_ms : unix_ms) + p.lasts_ms;
@@ -189,9 +189,9 @@ static void forget_gone(struct council *c)
             council_forget_waiting(c, i - 1);
 }
 
-bool council_is_busy_with(const struct job *job, const struct core_id *author)
+bool council_is_busy_with(const struct job *job, const struct core_id *author, enum council_act act)
 {
-    return council_open_of(job->own, author) >= OPEN_EACH;
+    return council_open_of(job->own, author, act) >= OPEN_EACH;
 }
 
 uint32_t council_waiting_limit(const struct job *job, const struct core_id *author)

@@ -53,8 +53,9 @@ bool council_trusted(const struct job *job, const struct core_id *founder);
 uint32_t council_turn(const struct job *job);
 // Number of proposals that wait to be opened.
 uint32_t council_waiting(const struct job *job);
-// Would another proposal of this author wait until one of its open ones is decided?
-bool council_is_busy_with(const struct job *job, const struct core_id *author);
+// Would another proposal of this author wait until one of its open ones is decided? In a public mesh, proposals to end a
+// run count apart from all others, here and for council_is_spent.
+bool council_is_busy_with(const struct job *job, const struct core_id *author, enum council_act act);
 // The limit of waiting proposals that another one of this author would exceed; 0: there is room.
 uint32_t council_waiting_limit(const struct job *job, const struct core_id *author);
 
@@ -62,9 +63,9 @@ uint32_t council_waiting_limit(const struct job *job, const struct core_id *auth
 
 // An adopted proposal that steers a public run.
 struct council_motion {
-    enum council_act act;          // HONEST, BACK, END or REPLACE
+    enum council_act act;          // none of START and MIRRORS
     uint64_t serial;               // the height at which it closed
-    uint64_t value;                // HONEST, BACK: as in the proposal
+    uint64_t value;                // as in the proposal
     struct core_id leaves, joins;  // REPLACE
 };
 
@@ -72,9 +73,17 @@ bool council_is_public(const struct job *job);
 // Have the stewards adopted the run? `serial` may be NULL; it gets the height at which the run's START closed.
 bool council_approves(const struct job *job, const struct core_hash *run, uint64_t *serial);
 // Gets the first motion for an adopted run whose serial is above `serial`: a proposal that names the run, or a
-// replacement that closed after the run's START was opened. False: there is none.
-bool council_motion_after(const struct job *job, const struct core_hash *run, uint64_t serial,
+// replacement that closed after the run's START was opened, or a vouch. All vouches before the run's adoption are one
+// motion with the serial of that. `acts` has a bit for each act that is wanted. False: there is none.
+bool council_motion_after(const struct job *job, const struct core_hash *run, uint64_t serial, uint32_t acts,
                           struct council_motion *out);
+// Gets the vouches that hold after that height, ascending by guest, and returns their number. Their names live as long
+// as the job.
+uint32_t council_vouches(const struct job *job, uint64_t height, struct council_vouch out[COUNCIL_VOUCHED_MAX]);
+struct slice council_mirrors(const struct job *job);  // of the last adopted proposal
+bool council_has_ended(const struct job *job, const struct core_hash *run);  // an END of it is adopted
+// Have the stewards refused this run, so that no proposal to start it is open or adopted?
+bool council_has_refused(const struct job *job, const struct core_hash *run);
 // The adopted replacement with this number, counted from 1 in the order of closing. Its voters are the stewards before
 // it. NULL: there are fewer.
 const struct council_item *council_replacement(const struct job *job, uint32_t number);
@@ -83,6 +92,6 @@ const struct council_item *council_replacement(const struct job *job, uint32_t n
 bool council_has_stranded(const struct job *job, const struct job *run, uint32_t in_force);
 // Has this author used up the COUNCIL_DAILY_MAX proposals that it may open within a day?
 enum { COUNCIL_DAILY_MAX = 64 };
-bool council_is_spent(const struct job *job, const struct core_id *author, uint64_t unix_ms);
+bool council_is_spent(const struct job *job, const struct core_id *author, enum council_act act, uint64_t unix_ms);
 
 #endif

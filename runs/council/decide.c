@@ -46,11 +46,17 @@ struct council_item *council_open_item(const struct council *c, uint64_t opened)
     return NULL;
 }
 
-uint32_t council_open_of(const struct council *c, const struct core_id *author)
+bool council_shares_limit(const struct council *c, enum council_act one, enum council_act other)
+{
+    return !c->is_public || (one == COUNCIL_END) == (other == COUNCIL_END);
+}
+
+uint32_t council_open_of(const struct council *c, const struct core_id *author, enum council_act act)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < c->item_count; i++)
-        count += !c->items[i]->closed && id_equal(&c->items[i]->author, author);
+        count += !c->items[i]->closed && id_equal(&c->items[i]->author, author) &&
+                 council_shares_limit(c, c->items[i]->what.act, act);
     return count;
 }
 
@@ -195,7 +201,7 @@ static bool opens_follows(const struct council *c, const struct council_value *v
     const struct core_id *author = &statement.author;
     if (c->is_public && !stewards_may_open(c, author, &p, v->closes_ms)) return false;
     return council_has(c->seats, c->count, author) && council_fits(c, author, &p) && !council_was_opened(c, &id) &&
-           council_open_of(c, author) < OPEN_EACH;
+           council_open_of(c, author, p.act) < OPEN_EACH;
 }
 
 // Counts the votes in a value and checks their signatures. False: some are invalid.

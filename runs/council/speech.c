@@ -4,6 +4,7 @@
 
 #include "core/check.h"
 #include "core/text.h"
+#include "core/mirrors.h"
 
 enum { VERSION = 1 };
 enum field { FIELD_MESH = 1, FIELD_MODEL = 2, FIELD_TURN = 3, FIELD_FOUNDERS = 4, FIELD_PUBLIC = 5 };
@@ -75,6 +76,21 @@ enum core_err council_described(struct slice bytes, struct council_spec *spec, s
 
 // ---- statements ----
 
+void council_vouch_write(struct writer *w, const struct council_vouch *vouch)
+{
+    write_id(w, &vouch->guest);
+    write_slice(w, vouch->owner);
+}
+
+bool council_vouch_next(struct reader *list, struct council_vouch *vouch)
+{
+    if (list->failed || reader_finished(list)) return false;
+    vouch->guest = read_id(list);
+    vouch->owner = read_slice(list, COUNCIL_OWNER_MAX);
+    if (!text_is_plain((const char *)vouch->owner.data, vouch->owner.size)) list->failed = true;
+    return !list->failed;
+}
+
 void council_proposal_write(struct writer *w, const struct council_proposal *p)
 {
     write_u8(w, (uint8_t)p->act);
@@ -107,6 +123,8 @@ void council_proposal_write(struct writer *w, const struct council_proposal *p)
         break;
     case COUNCIL_HONEST:
     case COUNCIL_BACK:
+    case COUNCIL_ROUNDS:
+    case COUNCIL_DEADLINE:
         write_hash(w, &p->object);
         write_u64(w, p->value);
         break;
@@ -115,6 +133,8 @@ void council_proposal_write(struct writer *w, const struct council_proposal *p)
         write_id(w, &p->joins);
         write_slice(w, p->card);
         break;
+    case COUNCIL_VOUCH:
+    case COUNCIL_MIRRORS: write_slice(w, p->list); break;
     }
 }
 
@@ -147,6 +167,8 @@ static bool read_act(struct reader *r, struct council_proposal *p)
         return true;
     case COUNCIL_HONEST:
     case COUNCIL_BACK:
+    case COUNCIL_ROUNDS:
+    case COUNCIL_DEADLINE:
         p->object = read_hash(r);
         p->value = read_u64(r);
         return true;
@@ -155,8 +177,29 @@ static bool read_act(struct reader *r, struct council_proposal *p)
         p->joins = read_id(r);
         p->card = read_slice(r, COUNCIL_CARD_MAX);
         return true;
+    case COUNCIL_VOUCH:
+    case COUNCIL_MIRRORS: p->list = read_slice(r, STATEMENT_LIMIT); return true;
     }
     return false;
+}
+
+static bool is_sound_for_stewards(const struct council_proposal *p)
+{
+    struct reader list = reader_over(p->list.data, p->list.size);
+    struct council_vouch vouch;
+    struct mirrors mirrors;
+    uint32_t count = 0;
+    switch (p->act) {
+    case COUNCIL_HONEST: return p->value <= COUNCIL_HONEST_MAX;
+    case COUNCIL_BACK: return p->value != UINT64_MAX;
+    case COUNCIL_ROUNDS: return p->value && p->value <= COUNCIL_ROUNDS_MAX;
+    case COUNCIL_DEADLINE: return p->value >= COUNCIL_DEADLINE_LEAST_MS && p->value <= COUNCIL_DEADLINE_MOST_MS;
+    case COUNCIL_MIRRORS: return mirrors_read(p->list, &mirrors);
+    case COUNCIL_VOUCH:
+        while (council_vouch_next(&list, &vouch)) count++;
+        return reader_finished(&list) && count && count <= COUNCIL_VOUCHED_MAX;
+    default: return true;
+    }
 }
 
 enum core_err council_proposal_read(struct slice body, struct council_proposal *p)
@@ -171,8 +214,7 @@ enum core_err council_proposal_read(struct slice body, struct council_proposal *
     if (!reader_finished(&r) || p->lasts_ms < COUNCIL_LASTS_MIN_MS || p->lasts_ms > COUNCIL_LASTS_MAX_MS)
         return CORE_ERR_MALFORMED;
     if (p->stay.size % CORE_ID_SIZE) return CORE_ERR_MALFORMED;
-    if (p->act == COUNCIL_HONEST && p->value > COUNCIL_HONEST_MAX) return CORE_ERR_MALFORMED;
-    if (p->act == COUNCIL_BACK && p->value == UINT64_MAX) return CORE_ERR_MALFORMED;
+    if (!is_sound_for_stewards(p)) return CORE_ERR_MALFORMED;
     const bool named = p->act == COUNCIL_ADOPT || p->act == COUNCIL_ADMIT || p->act == COUNCIL_DROP;
     if (named && (!p->name.size || !text_is_plain((const char *)p->name.data, p->name.size))) return CORE_ERR_MALFORMED;
     const bool described = p->act == COUNCIL_START || p->act == COUNCIL_CHANGE;

@@ -16,6 +16,11 @@ enum {
     COUNCIL_HONEST_MAX = 4096,      // PUBLIC_PLACES of runs/train/public
     COUNCIL_REPLACEMENTS_MAX = 96,  // ROSTER_REPLACEMENTS_MAX of mesh/identity/roster.h
     COUNCIL_CARD_MAX = 512,
+    COUNCIL_VOUCHED_MAX = 64,          // PUBLIC_VOUCHED_MAX of runs/train/public, as the next three
+    COUNCIL_ROUNDS_MAX = 1 << 24,
+    COUNCIL_DEADLINE_LEAST_MS = 100,
+    COUNCIL_DEADLINE_MOST_MS = 86400000,
+    COUNCIL_OWNER_MAX = 31,  // bytes of an owner's name
     COUNCIL_VALUE_LIMIT = 16 * 1024,
 };
 
@@ -57,12 +62,16 @@ enum council_act {
     COUNCIL_HONEST = 11,   // sets the number of honest guests that a run counts on
     COUNCIL_BACK = 12,     // a run goes back to before a round
     COUNCIL_REPLACE = 13,  // the holder of a card takes a steward's seat
+    COUNCIL_ROUNDS = 14,   // sets a run's outer steps
+    COUNCIL_DEADLINE = 15,  // sets a run's time for seals
+    COUNCIL_VOUCH = 16,     // names the owners of guests, or withdraws that
+    COUNCIL_MIRRORS = 17,   // sets the web servers from which guests may fetch
 };
 
 struct council_proposal {
     enum council_act act;
     uint64_t lasts_ms, made_ms;  // how long voting is open; Unix time of the proposal
-    struct core_hash object;     // END, CHANGE, HONEST, BACK: the run; ADOPT: the object
+    struct core_hash object;     // END, CHANGE, and the acts with a `value`: the run; ADOPT: the object
     uint64_t size;               // ADOPT: size in bytes, ..
     uint8_t what;                // .. and enum inventory_what of the store
     struct slice name;           // ADOPT, DROP: the name; ADMIT: name of the newcomer, for the voters
@@ -70,10 +79,24 @@ struct council_proposal {
     struct core_id member;       // SHUT, ROLE, TAKE; REPLACE: the steward that leaves
     struct slice stay;           // TAKE: ids of the members that it has invited and that stay
     bool on;                     // TRUST: starts or stops; ADMIT: as a sponsor
-    uint64_t value;              // HONEST: their number; BACK: the first round that becomes void, counted from 0
+    uint64_t value;              // HONEST, ROUNDS, DEADLINE (ms); BACK: the first round that becomes void, from 0
     struct core_id joins;        // REPLACE: the newcomer, ..
     struct slice card;           // .. and its card, which the voters' peers check
+    struct slice list;           // VOUCH: vouches, one after the other; MIRRORS: as in core/mirrors.h
 };
+
+// A guest, and the name by which the stewards know its owner; empty: they no longer vouch for it.
+struct council_vouch {
+    struct core_id guest;
+    struct slice owner;
+};
+void council_vouch_write(struct writer *w, const struct council_vouch *vouch);
+bool council_vouch_next(struct reader *list, struct council_vouch *vouch);  // false: the list has ended or is invalid
+
+static inline bool council_is_about_mesh(enum council_act act)
+{
+    return act == COUNCIL_REPLACE || act == COUNCIL_VOUCH || act == COUNCIL_MIRRORS;
+}
 
 // Does it need a founder's signature?
 static inline bool council_is_about_members(enum council_act act)

@@ -1,14 +1,14 @@
 // Rules of a public mesh's council, where they differ from those at the top of council.c.
 //
 // The seats are the stewards. They change only when an adopted REPLACE closes, from the next height on. There are no
-// SEATS values and no further turns, so without a quorum the council waits. Stewards can propose START, END, HONEST,
-// BACK and REPLACE. A proposal is adopted by more than two thirds of the seats, and lost once that is impossible.
+// SEATS values and no further turns, so without a quorum the council waits. Stewards can propose START, END, and
+// the acts from HONEST on. A proposal is adopted by more than two thirds of the seats, and lost once that is impossible.
 //
 // Invariants, while fewer than a third of the stewards lie
 //   1. The voters of an open proposal are the present seats. A replaced steward's votes lapse, and the newcomer votes.
 //   2. A vote is final. Otherwise the steward that closes a proposal could choose among another's votes.
 //   3. A proposal's voting time doesn't end before the time that its author has signed.
-//   4. A steward opens at most COUNCIL_DAILY_MAX proposals a day, which bounds the chain's growth.
+//   4. A steward opens at most COUNCIL_DAILY_MAX proposals a day, and as many to end a run, which bounds the chain's growth.
 //   5. The stewards of an adopted run, changed by its motions in order, are the present seats.
 #include <stdlib.h>
 #include <string.h>
@@ -27,13 +27,14 @@ bool stewards_may_propose(const struct council_proposal *p)
     return p->act == COUNCIL_START || p->act == COUNCIL_END || p->act >= COUNCIL_HONEST;
 }
 
-bool council_is_spent(const struct job *job, const struct core_id *author, uint64_t unix_ms)
+bool council_is_spent(const struct job *job, const struct core_id *author, enum council_act act, uint64_t unix_ms)
 {
     const struct council *c = job->own;
     uint32_t count = 0;
     for (uint32_t i = 0; c->is_public && i < c->item_count; i++) {
         const struct council_item *item = c->items[i];
-        count += id_equal(&item->author, author) && item->closes_ms - item->what.lasts_ms + DAY_MS > unix_ms;
+        const bool is_alike = id_equal(&item->author, author) && council_shares_limit(c, item->what.act, act);
+        count += is_alike && item->closes_ms - item->what.lasts_ms + DAY_MS > unix_ms;
     }
     return count >= COUNCIL_DAILY_MAX;
 }
@@ -42,7 +43,7 @@ bool stewards_may_open(const struct council *c, const struct core_id *author, co
                        uint64_t closes_ms)
 {
     if (closes_ms < p->lasts_ms || closes_ms - p->lasts_ms < p->made_ms) return false;
-    return !council_is_spent(c->job, author, closes_ms - p->lasts_ms);
+    return !council_is_spent(c->job, author, p->act, closes_ms - p->lasts_ms);
 }
 
 // The field holds a count, and then the ids.
@@ -72,7 +73,7 @@ void stewards_opened(const struct council *c, struct council_item *item)
     item->is_misfit = d.kind != RUN_KIND || !has_mesh || !has_seats;
 }
 
-// ---- replacements ----
+// ---- adopted proposals ----
 
 static bool is_adopted(const struct council_item *item, enum council_act act)
 {
@@ -101,8 +102,47 @@ const struct council_item *council_replacement(const struct job *job, uint32_t n
     return item;
 }
 
+// Changes the vouches, which ascend by guest, as the proposal says. False: they would be too many.
+static bool apply_vouches(const struct council_proposal *p, struct council_vouch *all, uint32_t *count)
+{
+    struct reader list = reader_over(p->list.data, p->list.size);
+    for (struct council_vouch vouch; council_vouch_next(&list, &vouch);) {
+        uint32_t at = 0;
+        while (at < *count && id_compare(&all[at].guest, &vouch.guest) < 0) at++;
+        if (at < *count && id_equal(&all[at].guest, &vouch.guest))
+            memmove(all + at, all + at + 1, (--*count - at) * sizeof *all);
+        if (!vouch.owner.size) continue;
+        if (*count == COUNCIL_VOUCHED_MAX) return false;
+        memmove(all + at + 1, all + at, ((*count)++ - at) * sizeof *all);
+        all[at] = vouch;
+    }
+    return true;
+}
+
+uint32_t council_vouches(const struct job *job, uint64_t height, struct council_vouch out[COUNCIL_VOUCHED_MAX])
+{
+    const struct council_item *item = next_adopted(job->own, COUNCIL_VOUCH, NULL, 0);
+    uint32_t count = 0;
+    for (; item && item->closed <= height; item = next_adopted(job->own, COUNCIL_VOUCH, NULL, item->closed))
+        (void)apply_vouches(&item->what, out, &count);
+    return count;
+}
+
+struct slice council_mirrors(const struct job *job)
+{
+    struct slice last = {0};
+    const struct council_item *item = next_adopted(job->own, COUNCIL_MIRRORS, NULL, 0);
+    for (; item; item = next_adopted(job->own, COUNCIL_MIRRORS, NULL, item->closed)) last = item->what.list;
+    return last;
+}
+
 bool stewards_is_void(const struct council *c, const struct council_item *item)
 {
+    if (item->what.act == COUNCIL_VOUCH) {
+        struct council_vouch all[COUNCIL_VOUCHED_MAX];
+        uint32_t count = council_vouches(c->job, UINT64_MAX, all);
+        return !apply_vouches(&item->what, all, &count);
+    }
     if (item->what.act != COUNCIL_REPLACE) return item->is_misfit;
     return !council_has(c->seats, c->count, &item->what.member) || council_has(c->seats, c->count, &item->what.joins) ||
            council_replacement(c->job, COUNCIL_REPLACEMENTS_MAX);
@@ -171,6 +211,24 @@ bool council_approves(const struct job *job, const struct core_hash *run, uint64
     return start;
 }
 
+bool council_has_ended(const struct job *job, const struct core_hash *run)
+{
+    return next_adopted(job->own, COUNCIL_END, run, 0) != NULL;
+}
+
+bool council_has_refused(const struct job *job, const struct core_hash *run)
+{
+    const struct council *c = job->own;
+    bool was_proposed = false;
+    for (uint32_t i = 0; i < c->item_count; i++) {
+        const struct council_item *item = c->items[i];
+        if (item->what.act != COUNCIL_START || !hash_equal(&item->run, run)) continue;
+        if (!item->closed || item->outcome == COUNCIL_ADOPTED) return false;
+        was_proposed = true;
+    }
+    return was_proposed;
+}
+
 bool council_has_stranded(const struct job *job, const struct job *run, uint32_t in_force)
 {
     const struct council *c = job->own;
@@ -186,22 +244,24 @@ bool council_has_stranded(const struct job *job, const struct job *run, uint32_t
     return count && chain_members(run->chain) - count < chain_quorum(run->chain) && !chain_behind(run->chain);
 }
 
-bool council_motion_after(const struct job *job, const struct core_hash *run, uint64_t serial,
+bool council_motion_after(const struct job *job, const struct core_hash *run, uint64_t serial, uint32_t acts,
                           struct council_motion *out)
 {
-    static const enum council_act acts[] = {COUNCIL_HONEST, COUNCIL_BACK, COUNCIL_END};
+    static const enum council_act others[] = {COUNCIL_HONEST, COUNCIL_BACK,     COUNCIL_END,
+ COUNCIL_ROUNDS, COUNCIL_DEADLINE, COUNCIL_VOUCH};
     const struct council *c = job->own;
     const struct council_item *start = c->is_public ? next_adopted(c, COUNCIL_START, run, 0) : NULL;
     if (!start) return false;
     const struct council_item *first =
         next_adopted(c, COUNCIL_REPLACE, NULL, serial > start->opened ? serial : start->opened);
-    for (size_t i = 0; i < sizeof acts / sizeof *acts; i++) {
-        const struct council_item *item = next_adopted(c, acts[i], run, serial);
-        if (item && (!first || item->closed < first->closed)) first = item;
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+        const struct council_item *item = next_adopted(c, others[i], others[i] == COUNCIL_VOUCH ? NULL : run, serial);
+        if (item && item->what.act == COUNCIL_VOUCH && item->closed < start->closed) item = start;
+        if (item && acts >> others[i] & 1 && (!first || item->closed < first->closed)) first = item;
     }
     if (!first) return false;
     const struct council_proposal *p = &first->what;
     *out = (struct council_motion){
-        .act = p->act, .serial = first->closed, .value = p->value, .leaves = p->member, .joins = p->joins};
+        .act = first == start ? COUNCIL_VOUCH : p->act, .serial = first->closed, .value = p->value, .leaves = p->member, .joins = p->joins};
     return true;
 }

@@ -192,6 +192,7 @@ static void put_fields(struct writer *w, const struct run_spec *spec)
     put_trainer_field(w, spec, FIELD_PROGRAM_RULES);
     if (spec->judged_by_voters) description_put_number(w, FIELD_JURY, 1);
     if (spec->audits_each_trainer) description_put_number(w, FIELD_FIRST_AUDITS, 1);
+    for (enum run_field field = FIELD_MUON; field < FIELDS_KNOWN; field++) put_trainer_field(w, spec, field);
     if (spec->name[0]) description_put(w, FIELD_NAME, (struct slice){(const uint8_t *)spec->name, strlen(spec->name)});
     if (spec->held_out.tokens) put_held_out(w, spec);
     if (run_claims_any(&spec->claims)) put_claims(w, &spec->claims);

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (hyper_decode(&r, &hyper) == CORE_ERR_OK) hyper_encode(&w, &hyper);
         check(!w.overflowed && w.size <= r.at && memcmp(raw, data, w.size) == 0);
     }
-    if (config_parse((const char *)data, size, &config, why) == CORE_ERR_OK)
+    if (config_parse((const char *)data, size, &config, (char[CONFIG_LINE_SIZE]){0}, why) == CORE_ERR_OK)
         check(config_check(&config, why) == CORE_ERR_OK);
     return 0;
 }

@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct model_config config;
     char why[CONFIG_WHY_SIZE];
     uint8_t head[HEAD];
-    check(config_parse(text, sizeof text - 1, &config, why) == CORE_ERR_OK);
+    check(config_parse(text, sizeof text - 1, &config, (char[CONFIG_LINE_SIZE]){0}, why) == CORE_ERR_OK);
     check(ftruncate(fd, 0) == 0 && lseek(fd, 0, SEEK_SET) == 0);
     check(model_sent_write(fd, &config, &(struct core_hash){{1}}, &(struct core_hash){0}, NULL) == CORE_ERR_OK);
     check(pread(fd, head, HEAD, 0) == HEAD);

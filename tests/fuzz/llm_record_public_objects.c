@@ -46,7 +46,7 @@ static void write_spec(struct writer *w)
                                                    .val_windows = 1,
                                                    .member_count = 1,
                                                    .members = {{.id = {{0xf0}}, .weight = 1, .fresh = true}}},
-                                      .copies = PUBLIC_COPIES};
+                                      .copies = 14};
     struct core_hash run;
     *spec_model(&spec.training) = *config_preset("small");
     spec.training.hyper = hyper_defaults();
@@ -69,7 +69,7 @@ static bool read_spec(struct slice bytes)
     public_manifest_first(&first, &spec, &run);
     public_manifest_encode(&w, &first);
     check(!w.overflowed && !public_manifest_decode((struct slice){room, w.size}, &first));
-    check(public_unit_tokens(&spec) > 0 && public_wrong_chance(public_units(&spec, spec.honest), spec.honest) >= 0);
+    check(public_unit_tokens(&spec) > 0 && public_wrong_chance(public_units(&spec, spec.training.rounds, spec.honest), spec.honest) >= 0);
     return true;
 }
 

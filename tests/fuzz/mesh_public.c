@@ -32,7 +32,7 @@ static void as_text(const char *text)
     (void)address_block_of(text, block);
     (void)!card_text_decode(text, &card, why);
     if (public_link_decode(text, &link, why)) return;
-    public_link_encode(&link.mesh, &link.roster, again);
+    public_link_encode(&link.mesh, &link.roster, (struct slice){(const uint8_t *)link.mirrors, strlen(link.mirrors)}, again);
     check(public_link_decode(again, &link, why) == CORE_ERR_OK);
 }
 
@@ -45,7 +45,7 @@ static void as_charter(struct slice bytes)
     if (charter_decode(bytes, &charter)) return;
     check(charter_encode(&charter, again) == bytes.size && memcmp(again, bytes.data, bytes.size) == 0);
     check(roster_build(&roster, &charter, (struct slice){0}) == CORE_ERR_OK);
-    public_link_encode(&charter.id, &roster, link);
+    public_link_encode(&charter.id, &roster, (struct slice){(const uint8_t *)"https://example.org/run", 23}, link);
     as_text(link);
 }
 

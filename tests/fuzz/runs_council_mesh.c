@@ -40,7 +40,7 @@ static bool driver_look(struct member *m)
     council_vote_write(&w, &(struct council_vote){.yes = true});
     say_once(m, item->opened, COUNCIL_VOTES, (struct slice){body, w.size});
     if (item->closed) say_once(m, item->opened, COUNCIL_SIGNS, (struct slice){body, CORE_SIG_SIZE});
-    (void)council_motion_after(m->job, &item->run, 0, &motion);
+    (void)council_motion_after(m->job, &item->run, 0, UINT32_MAX, &motion);
     check(chain_members(m->job->chain) == MEMBERS);
     return item->outcome == COUNCIL_ADOPTED || item->outcome == COUNCIL_VOID;
 }

@@ -130,6 +130,18 @@ bool follow_describe_speedup(char *text, size_t size, const json_t *run)
     return times > 0;
 }
 
+static void print_data_plan(const json_t *plan)
+{
+    char kept[TEXT_SIZE];
+    const json_t *shards = json_object_get(plan, "shards");
+    if (field_text(plan, "source", NULL) || field_text(plan, "licence", NULL))
+        printf("source     %s; licence: %s\n", field_text(plan, "source", "not stated"),
+               field_text(plan, "licence", "not stated"));
+    if (json_is_object(shards))
+        printf("shards     %.0f, which this peer keeps and must serve; each other one keeps %s\n",
+               field_number(shards, "count", 0), text_bytes(kept, field_number(shards, "kept_bytes", 0)));
+}
+
 static void print_test_plan(const json_t *test)
 {
     const double rows = field_number(test, "rows", 0), in_data = field_number(test, "in_data", 0);
@@ -173,10 +185,11 @@ static void print_test(const struct output *out, const json_t *test)
     fflush(stdout);
 }
 
-static void print_plan(const struct output *out, const json_t *plan)
+void follow_print_plan(const struct output *out, const json_t *plan)
 {
     char bytes[TEXT_SIZE], held[TEXT_SIZE], parameters[TEXT_SIZE], memory[TEXT_SIZE];
-    printf("run        %s%.8s%s\n", output_tint(out, TINT_BOLD), field_text(plan, "run", ""), output_plain(out));
+    if (field_text(plan, "run", NULL))
+        printf("run        %s%.8s%s\n", output_tint(out, TINT_BOLD), field_text(plan, "run", ""), output_plain(out));
     const bool taught = field_text(plan, "base", NULL) != NULL;
     const char *own = field_text(plan, "private", NULL);
     if (own) printf("private    each peer learns from its own text called '%s', which stays there\n", own);
@@ -188,6 +201,7 @@ static void print_plan(const struct output *out, const json_t *plan)
         printf("data       %.8s  %s to train on, %s held out\n", field_text(plan, "data", "here"),
                text_bytes(bytes, field_number(plan, "bytes", 0)),
                text_bytes(held, field_number(plan, "held_out_bytes", 0)));
+    print_data_plan(plan);
     print_test_plan(json_object_get(plan, "test"));
     const json_t *general = json_object_get(plan, "general");
     if (json_is_object(general))
@@ -197,7 +211,9 @@ static void print_plan(const struct output *out, const json_t *plan)
            field_true(plan, "adapter") ? "an adapter of " : "",
            text_count(parameters, field_number(plan, "parameters", 0)),
            text_bytes(memory, field_number(plan, "memory_bytes", 0)));
-    if (field_text(plan, "profile", NULL)) printf("profile    %s\n", field_text(plan, "profile", ""));
+    if (field_text(plan, "profile", NULL))
+        printf("profile    %s%s\n", field_text(plan, "profile", ""),
+               strcmp(field_text(plan, "optimizer", ""), "muon") == 0 ? ", with Muon" : "");
     double peers = field_number(plan, "peers", 1);
     char time[TEXT_SIZE];
     const double time_s = field_number(plan, "time_s", 0), rounds = field_number(plan, "rounds", 0);
@@ -207,7 +223,7 @@ static void print_plan(const struct output *out, const json_t *plan)
            time_s > 0 ? ", for " : "", time_s > 0 ? text_seconds(time, time_s) : "");
     const bool fixed = field_number(plan, "epochs", 0) > 0;
     if (expected_s > 0)
-        printf("time       about %s%s\n", text_seconds(time, expected_s), fixed ? "" : ", less if it learns faster");
+        printf("time       about %s%s\n", text_seconds(time, expected_s), fixed || field_true(plan, "blank") ? "" : ", less if it learns faster");
     print_reading(plan);
     print_rows(plan);
     print_line(plan);
@@ -457,7 +473,7 @@ static void print_answer(const struct output *out, const json_t *answer, bool la
 {
     const json_t *plan = json_object_get(answer, "plan");
     if (json_is_object(plan))
-        print_plan(out, plan);
+        follow_print_plan(out, plan);
     else if (last && detach) {
         output_note(out, "The run continues; 'mycel runs watch %.8s' follows it.", field_text(answer, "run", ""));
         printf("%s\n", field_text(answer, "run", ""));

@@ -7,6 +7,7 @@
 // Prints the answers to `train` or `attach` until the last one. `run` (65 bytes) gets the run's id as soon as it is
 // known. Returns the exit status; after an interrupt 130, and prints how to watch the run again.
 int follow_run(struct client *c, bool detach, char run[65]);
+void follow_print_plan(const struct output *out, const json_t *plan);
 // Should the request ask for the progress within a round? Only a terminal gets the bar.
 bool follow_shows_bar(const struct output *out);
 // The result of a run's `test` (docs/reference/json.md) so far, as a sentence; false: there is nothing to say.

@@ -35,7 +35,7 @@ static void motions_round(struct crowd *c, const struct public_manifest *m)
     };
     static const uint64_t rounds[] = {3, 7, 12, 20};
     if (c->motion_count < 4 && m->round == rounds[c->motion_count]) crowd_council_adopt(c, motions[c->motion_count]);
-    if (m->motion_serial >= 1 && m->units > public_units(&c->spec, c->options.guests / 2))
+    if (m->motion_serial >= 1 && m->units > public_units(&c->spec, public_rounds(&c->spec, m), c->options.guests / 2))
         crowd_fail(c, "a round has more units than the vote allows");
     if (m->motion_serial == c->act) return;
     c->act = (uint32_t)m->motion_serial;
@@ -164,7 +164,7 @@ static void all_opened_end(struct crowd *c)
 static void join_guests(struct crowd *c, struct crowd_peer *unused)
 {
     (void)unused;
-    for (uint32_t i = 0; i < PUBLIC_COPIES; i++) crowd_guest_join(c);
+    for (uint32_t i = 0; i < CROWD_COPIES; i++) crowd_guest_join(c);
 }
 
 static void full_round(struct crowd *c, const struct public_manifest *m)
@@ -177,23 +177,23 @@ static void full_round(struct crowd *c, const struct public_manifest *m)
 
 static void full_end(struct crowd *c)
 {
-    if (c->watch.rounds[c->options.rounds - 1]->punctual != c->options.guests + PUBLIC_COPIES)
+    if (c->watch.rounds[c->options.rounds - 1]->punctual != c->options.guests + CROWD_COPIES)
         crowd_fail(c, "honest guests stay locked out");
 }
 
 const struct crowd_scenario crowd_scenarios[] = {
-    {"attack", 2, 1000, 3000, 40, PUBLIC_COPIES, .has_faults = true, .has_turnover = true},
+    {"attack", 2, 1000, 3000, 40, CROWD_COPIES, .has_faults = true, .has_turnover = true},
     {"thin", 2, 60, 180, 40, 3, .has_faults = true, .has_turnover = true},
     {"formula", 0, 100, 300, 40, 3, .attack = CROWD_COLLUDES},
-    {"bytes", 0, 1000, 0, 20, PUBLIC_COPIES, .has_turnover = true},
-    {"motions", 1, 60, 60, 40, PUBLIC_COPIES, .has_faults = true, .round_began = motions_round, .ended = motions_end},
+    {"bytes", 0, 1000, 0, 20, CROWD_COPIES, .has_turnover = true},
+    {"motions", 1, 60, 60, 40, CROWD_COPIES, .has_faults = true, .round_began = motions_round, .ended = motions_end},
     {"proof", 2, 24, 80, 30, 2, .attack = CROWD_COLLUDES, .round_began = proof_round, .ended = proof_end},
-    {"away", 1, 42, 40, 32, PUBLIC_COPIES, .has_faults = true, .round_began = away_round},
-    {"faulty", 0, 42, 0, 16, PUBLIC_COPIES, .round_began = faulty_round, .ended = faulty_end},
-    {"restart", 0, 42, 0, 16, PUBLIC_COPIES, .sealed = restart_sealed, .ended = all_opened_end},
-    {"rest", 0, 42, 0, 20, PUBLIC_COPIES, .sealed = rest_sealed, .ended = all_opened_end},
-    {"empty", 2, 0, 0, 12, PUBLIC_COPIES, .has_faults = true},
-    {"full", 0, 28, 4400, 11, PUBLIC_COPIES, .attack = CROWD_TAKES_PLACES, .round_began = full_round,
+    {"away", 1, 42, 40, 32, CROWD_COPIES, .has_faults = true, .round_began = away_round},
+    {"faulty", 0, 42, 0, 16, CROWD_COPIES, .round_began = faulty_round, .ended = faulty_end},
+    {"restart", 0, 42, 0, 16, CROWD_COPIES, .sealed = restart_sealed, .ended = all_opened_end},
+    {"rest", 0, 42, 0, 20, CROWD_COPIES, .sealed = rest_sealed, .ended = all_opened_end},
+    {"empty", 2, 0, 0, 12, CROWD_COPIES, .has_faults = true},
+    {"full", 0, 28, 4400, 11, CROWD_COPIES, .attack = CROWD_TAKES_PLACES, .round_began = full_round,
      .ended = full_end},
     {0},
 };

@@ -12,6 +12,7 @@
 #include "runs/train/public/steward.h"
 
 enum {
+    CROWD_COPIES = 14,  // of a unit, where a scenario fixes them
     CROWD_STEWARDS = 7,
     CROWD_SEATS = CROWD_STEWARDS + 1,  // the first peers; the last of them waits to replace a steward
     CROWD_PARAMETERS = 135000000,

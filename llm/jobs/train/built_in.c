@@ -150,7 +150,8 @@ const struct run_trainer built_in_trainer = {
     .counts_void_time = true,
     .sparse_gain = SPARSE_AHEAD,
     .fields = RUN_FIELD_BIT(FIELD_MODEL) | RUN_FIELD_BIT(FIELD_RETENTION) | RUN_FIELD_BIT(FIELD_PACKED) |
-              RUN_FIELD_BIT(FIELD_EPOCHS),
+              RUN_FIELD_BIT(FIELD_EPOCHS) | RUN_FIELD_BIT(FIELD_MUON) | RUN_FIELD_BIT(FIELD_BLANK) |
+ RUN_FIELD_BIT(FIELD_DATA_SHARDS),
     .main_field = FIELD_MODEL,
     .write_field = built_in_write_field,
     .read_field = built_in_read_field,

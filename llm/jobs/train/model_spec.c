@@ -4,6 +4,7 @@
 
 #include "core/check.h"
 #include "llm/jobs/train/built_in.h"
+#include "llm/model/tensors.h"
 
 enum hip_profile spec_profile(const struct run_spec *spec)
 {
@@ -11,9 +12,38 @@ enum hip_profile spec_profile(const struct run_spec *spec)
     return hip_profile_of(&spec->kernel_spec, &profile) ? profile : HIP_PROFILE_REPRO_FP32;
 }
 
+bool run_spec_pretrained(const struct run_spec *spec)
+{
+    return spec->has_base && !model_spec_of(spec)->is_blank;
+}
+
+struct core_hash run_spec_shard(const struct run_spec *spec, struct slice list, uint64_t position)
+{
+    return data_shards_root(list, data_shards_index(spec_shards(spec), spec->seed, position));
+}
+
+bool run_spec_fits_list(const struct run_spec *spec, struct slice list)
+{
+    struct data_shards listed = {0};
+    return data_shards_read(list, &listed) && listed.count == spec_shards(spec)->count &&
+           listed.bytes == spec_shards(spec)->bytes;
+}
+
 bool run_spec_whole(const struct run_spec *spec)
 {
     return spec->has_base && !spec_model(spec)->adapter.rank;
+}
+
+bool model_is_large(const struct model_config *model)
+{
+    enum { BYTES_LARGE = 1 << 23 };  // parameters
+    if (model->flat || model->adapter.rank) return false;
+    return model->family != FAMILY_BYTES || tensors_elements(model) >= BYTES_LARGE;
+}
+
+bool run_spec_is_large(const struct run_spec *spec)
+{
+    return model_is_large(spec_model(spec)) && (spec->has_base || !run_spec_carries(spec));
 }
 
 const struct core_hash *run_spec_frozen(const struct run_spec *spec)
@@ -74,6 +104,16 @@ void built_in_write_field(struct writer *w, const struct run_spec *spec, enum ru
     } else if (field == FIELD_EPOCHS && spec->epochs.count) {
         write_u32(w, spec->epochs.count);
         write_u32(w, spec->epochs.windows);
+    } else if (field == FIELD_MUON && spec->hyper.muon_factor > 0) {
+        write_f32(w, spec->hyper.muon_factor);
+        write_f32(w, spec->hyper.muon_beta);
+    } else if (field == FIELD_BLANK && model_spec_of(spec)->is_blank) {
+        write_u64(w, 1);
+    } else if (field == FIELD_DATA_SHARDS && spec_shards(spec)->count) {
+        write_u32(w, spec_shards(spec)->count);
+        write_u32(w, spec_shards(spec)->width);
+        write_u32(w, spec_shards(spec)->stride);
+        write_u64(w, spec_shards(spec)->bytes);
     }
 }
 
@@ -104,8 +144,40 @@ static enum core_err read_epochs(struct reader *r, struct run_spec *spec)
     return alone && all > 0 && all <= UINT32_MAX ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
+static enum core_err read_muon(struct reader *r, struct run_spec *spec)
+{
+    enum { FACTOR_MOST = 1000 };
+    struct hyper_parameters *h = &spec->hyper;
+    h->muon_factor = read_f32(r);
+    h->muon_beta = read_f32(r);
+    const bool is_in_range = h->muon_factor > 0 && h->muon_factor <= FACTOR_MOST && h->muon_beta > 0 && h->muon_beta < 1;
+    const bool fits = spec_profile(spec) == HIP_PROFILE_REPRO_INT8 && !spec_model(spec)->adapter.rank;
+    return is_in_range && fits && !h->carry_state ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+}
+
+static enum core_err read_blank(struct reader *r, struct run_spec *spec)
+{
+    if (read_u64(r) != 1) return CORE_ERR_UNKNOWN_VERSION;
+    model_spec_of(spec)->is_blank = true;
+    return run_spec_whole(spec) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+}
+
+static enum core_err read_shards(struct reader *r, struct run_spec *spec)
+{
+    struct data_shards *shards = spec_shards(spec);
+    shards->count = read_u32(r);
+    shards->width = read_u32(r);
+    shards->stride = read_u32(r);
+    shards->bytes = read_u64(r);
+    const bool has_order = spec->epochs.count || spec->by_learned || spec->packed || spec_retention(spec)->general;
+    return data_shards_are_sound(shards) && !has_order && !spec->own_text[0] ? CORE_ERR_OK : CORE_ERR_MALFORMED;
+}
+
 enum core_err built_in_read_field(struct reader *r, struct run_spec *spec, enum run_field field)
 {
+    if (field == FIELD_MUON) return read_muon(r, spec);
+    if (field == FIELD_BLANK) return read_blank(r, spec);
+    if (field == FIELD_DATA_SHARDS) return read_shards(r, spec);
     if (field == FIELD_RETENTION) return read_retention(r, spec);
     if (field == FIELD_PACKED) return read_packed(r, spec);
     if (field == FIELD_EPOCHS) return read_epochs(r, spec);

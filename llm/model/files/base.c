@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "llm/model/files/blank.h"
 #include "llm/model/files/family.h"
 #include "llm/model/files/layers.h"
 #include "llm/model/files/llama3.h"
@@ -14,6 +15,7 @@
 #include "llm/model/files/error_text.h"
 
 struct model_base {
+    bool is_blank;
     struct gguf *gguf;
     struct model_config config;
     struct model_weights weights;
@@ -182,9 +184,12 @@ static enum core_err read_config(struct model_base *base, char *why)
     if (!err) err = rope_read_keys(base->gguf, k.family, families[family]->pairs, c, why);
     if (err) return err;
     const struct gguf_tensor *embedding = gguf_find_tensor(base->gguf, "token_embd.weight");
-    if (!embedding) return error_text_say(why, CORE_ERR_MALFORMED, "the file has no tensor 'token_embd.weight'");
-    c->vocab = (uint32_t)embedding->size[1];
+    const struct gguf_key *tokens = gguf_find_key(base->gguf, "tokenizer.ggml.tokens");
     c->tied = !gguf_find_tensor(base->gguf, "output.weight");
+    base->is_blank = !embedding && tokens && family == FAMILY_LLAMA && gguf_flag(base->gguf, BLANK_TIED_KEY, &c->tied);
+    if (!embedding && !base->is_blank)
+        return error_text_say(why, CORE_ERR_MALFORMED, "the file has no tensor 'token_embd.weight'");
+    c->vocab = (uint32_t)(embedding ? embedding->size[1] : tokens->count);
     if (families[family]->some_norm_heads)
         c->head_norms = gguf_find_tensor(base->gguf, "blk.0.attn_q_norm.weight") != NULL;
     c->batch = 1;
@@ -279,7 +284,7 @@ static enum core_err check_vocabulary(const struct model_base *base, char *why)
     return CORE_ERR_OK;
 }
 
-enum core_err model_base_open(struct model_base **out, struct slice file, char *why)
+enum core_err model_base_open_any(struct model_base **out, struct slice file, char *why)
 {
     *out = NULL;
     struct model_base *base = calloc(1, sizeof *base);
@@ -290,15 +295,29 @@ enum core_err model_base_open(struct model_base **out, struct slice file, char *
     base->used = calloc((size_t)count + 1, sizeof *base->used);
     if (!err && !base->used) err = error_text_say(why, CORE_ERR_NO_MEMORY, "out of memory while reading the model");
     if (!err) err = read_config(base, why);
-    if (!err) err = take_tensors(base, why);
+    if (!err && !base->is_blank) err = take_tensors(base, why);
     if (!err) err = check_vocabulary(base, why);
-    if (!err && base->has_draft_layer)
+    if (!err && base->has_draft_layer && !base->is_blank)
         base->guesses = draft_layer_open(&base->draft_layer, base->gguf, &base->config, &base->weights);
     if (err)
         model_base_close(base);
     else
         *out = base;
     return err;
+}
+
+enum core_err model_base_open(struct model_base **out, struct slice file, char *why)
+{
+    const enum core_err err = model_base_open_any(out, file, why);
+    if (err || !(*out)->is_blank) return err;
+    model_base_close(*out);
+    *out = NULL;
+    return error_text_say(why, CORE_ERR_UNSUPPORTED, "this file has a tokenizer, but no weights");
+}
+
+bool model_base_is_blank(const struct model_base *base)
+{
+    return base->is_blank;
 }
 
 void model_base_close(struct model_base *base)
@@ -325,6 +344,8 @@ enum core_err model_base_fits(const struct model_base *base, const struct model_
         {"feed-forward dimensions", c->inner, trained->inner},
         {"tokens", c->vocab, trained->vocab},
     };
+    if (base->is_blank && trained->adapter.rank)
+        return error_text_say(why, CORE_ERR_MALFORMED, "an adapter needs a model with weights");
     if (!config_same_form(c, trained) || c->family != trained->family || c->biases != trained->biases ||
         c->head_norms != trained->head_norms || c->tied != trained->tied)
         return error_text_say(why, CORE_ERR_MALFORMED, "the adapter is for a model of another architecture");

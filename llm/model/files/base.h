@@ -16,6 +16,9 @@ struct model_base;
 // UNSUPPORTED for an architecture or an option that this program can't compute, otherwise as gguf_open; `why`
 // (CONFIG_WHY_SIZE bytes) gets the reason and its place.
 CORE_MUST_USE enum core_err model_base_open(struct model_base **out, struct slice file, char *why);
+// The same, but it also opens a blank model (blank.h), whose weights nothing may read.
+CORE_MUST_USE enum core_err model_base_open_any(struct model_base **out, struct slice file, char *why);
+bool model_base_is_blank(const struct model_base *base);
 void model_base_close(struct model_base *base);  // NULL is fine
 
 // Checks that an adapter for `trained` fits this model. Call it before using both together, because a run's description

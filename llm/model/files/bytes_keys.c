@@ -4,14 +4,6 @@
 
 #include "llm/model/files/describe.h"
 
-static enum core_err keep(void *context, const void *bytes, size_t size)
-{
-    struct writer *file = context;
-    stream_writer_room(file, size);
-    write_bytes(file, bytes, size);
-    return file->overflowed ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
-}
-
 // Byte-level BPE writes printable bytes as themselves, the others as U+0100 and up.
 static void put_bytes(struct gguf_writer *w)
 {
@@ -37,7 +29,7 @@ enum core_err bytes_keys_open(struct bytes_keys *out, const struct model_config 
     gguf_put_array(&w, "tokenizer.ggml.merges", GGUF_TEXT, 0);
     gguf_put_flag(&w, "tokenizer.ggml.add_bos_token", false);
     *out = (struct bytes_keys){0};
-    enum core_err err = gguf_write_head(&w, keep, &out->file);
+    enum core_err err = gguf_write_head(&w, stream_writer_keep, &out->file);
     gguf_writer_free(&w);
     return err ? err : gguf_open(&out->gguf, (struct slice){out->file.data, out->file.size}, why);
 }

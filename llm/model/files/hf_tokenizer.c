@@ -261,6 +261,23 @@ static enum core_err read_all(const struct hf_tokenizer *in, struct tokens *t, s
     return err;
 }
 
+static json_int_t higher(json_int_t highest, const json_t *id)
+{
+    return json_integer_value(id) > highest ? json_integer_value(id) : highest;
+}
+
+uint32_t hf_tokenizer_count(const struct hf_tokenizer *in)
+{
+    json_t *vocab = json_object_get(json_object_get(in->tokenizer, "model"), "vocab");
+    const json_t *added = json_object_get(in->tokenizer, "added_tokens");
+    json_int_t highest = (json_int_t)json_array_size(vocab) - 1;
+    for (void *at = json_object_iter(vocab); at; at = json_object_iter_next(vocab, at))
+        highest = higher(highest, json_object_iter_value(at));
+    for (size_t i = 0; i < json_array_size(added); i++)
+        highest = higher(highest, json_object_get(json_array_get(added, i), "id"));
+    return highest >= 0 && highest < CONFIG_VOCAB_MAX ? (uint32_t)highest + 1 : CONFIG_VOCAB_MAX;
+}
+
 enum core_err hf_tokenizer_read(const struct hf_tokenizer *in, uint32_t vocab, struct gguf_writer *out, char *why)
 {
     struct tokens t = {vocab, calloc(vocab, sizeof *t.texts), calloc(vocab, 1)};

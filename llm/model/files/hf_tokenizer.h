@@ -15,6 +15,7 @@ struct hf_tokenizer {
     bool pools;  // of a decoder that is an embedding model: its end token is the one that follows each text
 };
 
+uint32_t hf_tokenizer_count(const struct hf_tokenizer *in);  // 1 more than its highest id, within CONFIG_VOCAB_MAX
 // Puts all keys of the tokenizer; the model has `vocab` tokens. UNSUPPORTED, MALFORMED, NO_MEMORY with `why`.
 CORE_MUST_USE enum core_err hf_tokenizer_read(const struct hf_tokenizer *in, uint32_t vocab, struct gguf_writer *out,
                                               char *why);

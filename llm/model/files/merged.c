@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/check.h"
+#include "llm/model/files/error_text.h"
 #include "llm/model/files/pack.h"
 #include "llm/model/matrices.h"
 
@@ -30,6 +31,7 @@ enum core_err merged_open(struct merged *out, const struct model_base *base, con
         out->config = described(trained);
         return CORE_ERR_OK;
     }
+    if (!params && model_base_is_blank(base)) return error_text_say(why, CORE_ERR_USAGE, "the model has no weights yet");
     out->config = *model_base_config(base);
     if (!params || trained->adapter.rank) out->weights = model_base_weights(base);
     enum core_err err = params ? model_base_fits(base, trained, why) : CORE_ERR_OK;
@@ -158,6 +160,7 @@ static uint64_t whole(const struct model_config *c, const struct place *p)
 enum core_err merged_begin(const struct model_base *base, const struct model_config *trained, float *params, char *why)
 {
     const struct model_config *c = model_base_config(base);
+    if (model_base_is_blank(base)) return error_text_say(why, CORE_ERR_MALFORMED, "the run's model has no weights");
     enum core_err err = model_base_fits(base, trained, why);
     if (err) return err;
     memset(params, 0, tensors_elements(trained) * sizeof *params);

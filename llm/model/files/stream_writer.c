@@ -22,3 +22,11 @@ enum core_err stream_writer_pad(stream_writer_write *write, void *context, uint6
     const size_t more = (size_t)(-size & (alignment - 1));
     return more ? write(context, zeros, more) : CORE_ERR_OK;
 }
+
+enum core_err stream_writer_keep(void *context, const void *bytes, size_t size)
+{
+    struct writer *file = context;
+    stream_writer_room(file, size);
+    write_bytes(file, bytes, size);
+    return file->overflowed ? CORE_ERR_NO_MEMORY : CORE_ERR_OK;
+}

@@ -16,5 +16,7 @@ void stream_writer_room(struct writer *w, size_t more);
 
 // Writes zeros from `size` to the next multiple of `alignment`, a power of two up to 64.
 enum core_err stream_writer_pad(stream_writer_write *write, void *context, uint64_t size, uint32_t alignment);
+// A stream_writer_write that appends to a zeroed struct writer, whose data the caller frees.
+CORE_MUST_USE enum core_err stream_writer_keep(void *context, const void *bytes, size_t size);
 
 #endif

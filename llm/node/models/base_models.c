@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/check.h"
+#include "llm/jobs/train/model_spec.h"
 #include "llm/model/files/base.h"
 #include "llm/model/files/merged.h"
 #include "llm/model/tensors.h"
@@ -40,7 +41,7 @@ static enum core_err open_base(struct base_models *all, const struct core_hash *
     b->root = *root;
     enum core_err err = shared_store_map(all->store, root, &b->bytes);
     if (err) snprintf(why, CONFIG_WHY_SIZE, "the model's file cannot be read: %s", core_error_text(err));
-    if (!err) err = model_base_open(&b->model, b->bytes, why);
+    if (!err) err = model_base_open_any(&b->model, b->bytes, why);
     if (err) {
         shut(b);
         return err;
@@ -103,15 +104,15 @@ enum core_err base_tokenizer(struct base_models *all, struct base *base, const s
     return err;
 }
 
-enum core_err base_first_params(struct base_models *all, const struct core_hash *whole,
-                                const struct model_config *config, uint64_t seed, float *params, char *why)
+enum core_err base_first_params(struct base_models *all, const struct run_spec *spec, float *params, char *why)
 {
+    const struct model_config *config = spec_model(spec);
     struct base *base = NULL;
-    if (!whole) {
-        tensors_init(config, seed, params);
+    if (!run_spec_whole(spec) || !run_spec_pretrained(spec)) {
+        tensors_init(config, spec->seed, params);
         return CORE_ERR_OK;
     }
-    enum core_err err = base_hold(all, whole, &base, why);
+    enum core_err err = base_hold(all, &spec->base, &base, why);
     if (!err) err = merged_begin(base->model, config, params, why);
     base_release(all, base);
     return err;

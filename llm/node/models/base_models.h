@@ -11,7 +11,7 @@
 #include "core/error.h"
 #include "core/hash.h"
 
-struct model_config;
+struct run_spec;
 
 struct base {
     struct core_hash root;
@@ -46,10 +46,9 @@ uint64_t base_models_size(struct base_models *all, const struct core_hash *root)
 CORE_MUST_USE enum core_err base_tokenizer(struct base_models *all, struct base *base, const struct tokenizer **out,
                                            char *why);
 
-// A run's parameters before its first step: drawn from the seed, or, if `whole` isn't NULL, all weights of that model,
-// which the run trains. `params`: tensors_elements(config) floats. Errors as base_hold.
-CORE_MUST_USE enum core_err base_first_params(struct base_models *all, const struct core_hash *whole,
-                                              const struct model_config *config, uint64_t seed, float *params,
+// A run's parameters before its first step: drawn from the seed, or all weights of the pretrained model that it trains as a
+// whole. `params`: its elements. Errors as base_hold.
+CORE_MUST_USE enum core_err base_first_params(struct base_models *all, const struct run_spec *spec, float *params,
                                               char *why);
 
 #endif

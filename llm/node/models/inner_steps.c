@@ -57,7 +57,7 @@ enum core_err inner_steps_take(struct inner_steps *s, struct compute *compute, s
     err = compute_judge(compute, inner_steps_by(s, trainer, go_on, &control, result));
     if (!err) hash_add(&control.trace, &result->gradient_norm, sizeof result->gradient_norm);
     // The sums and the outer step need the memory of a whole model's gradients and moments.
-    if (run_spec_whole(spec) && !compute->place.gpu) compute_leave(compute, NULL, NULL);
+    if (run_spec_is_large(spec) && !compute->place.gpu) compute_leave(compute, NULL, NULL);
     s->trace = hash_end(&control.trace);
     return err;
 }

@@ -70,7 +70,7 @@ void runs_snapshot_add(struct runs *runs, struct local_run *run, struct snapshot
         snapshot_release(state);
         return;
     }
-    if (run_spec_whole(&run->spec)) {  // only the newest parameters stay in memory; the outer step reads the file
+    if (run_spec_is_large(&run->spec)) {  // only the newest parameters stay in memory; the outer step reads the file
         runs_snapshots_release(run);
         free(state->momentum);
         state->momentum = NULL;

@@ -97,6 +97,7 @@ struct local_run {
     struct run_test test;
 
     struct best_round best;
+    bool fetches_ahead;  // data shards
     bool has_baselines, baselines_asked;
     struct ngram_losses baselines;
     char data_name[RUN_DATA_NAME];
@@ -117,9 +118,17 @@ struct public_run_hooks {
     void (*answer)(void *own, struct session *s, enum public_verb verb);  // for a request whose `run` fits
     void (*list)(void *own, json_t *runs);
     bool (*is_leased)(void *own, const struct core_hash *object);  // a public run uses it
+    bool (*prepare)(void *own, struct session *s, struct slice description, bool is_first);  // as in node/voted_runs.h
+};
+
+// A data shard that the store has only for some rounds of a run (llm/node/train/shard_fetch.h).
+struct fetched_shard {
+    struct core_hash run, root;
 };
 
 struct runs {
+    struct fetched_shard *shards;  // malloc'd
+    uint32_t shard_count;
     struct runtime *rt;
     const struct self *self;
     struct protocol *protocol;

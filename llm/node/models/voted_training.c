@@ -51,20 +51,17 @@ static enum core_err resume(struct runs *runs, const struct core_hash *from, str
 
 // ---- public runs ----
 
-static json_t *public_plan(struct slice description)
+static json_t *public_plan(struct slice description, uint32_t vouched)
 {
     struct core_hash run;
     struct public_spec *spec = malloc(sizeof *spec);
-    json_t *plan = spec && !public_spec_decode(description, spec, &run) ? public_plan_json(spec, spec->honest) : NULL;
-    if (plan) {
-        json_object_set_new(plan, "name", json_string(spec->training.name));
-        json_object_set_new(plan, "data", json_hash(&spec->training.dataset));
-    }
+    json_t *plan = spec && !public_spec_decode(description, spec, &run) ? public_plan_json(spec, NULL, vouched) : NULL;
+    if (plan) json_object_set_new(plan, "name", json_string(spec->training.name));
     free(spec);
     return plan;
 }
 
-static uint64_t public_rounds(const struct job *job)
+static uint64_t count_rounds(const struct job *job)
 {
     return chain_count(job->chain) ? public_round_of(chain_count(job->chain)) : 0;
 }
@@ -78,7 +75,17 @@ static uint64_t public_motion_serial(const struct job *job)
 static bool public_is_void(const struct job *job, uint64_t round)
 {
     const struct public_history history = steward_history(job);
-    return public_round_is_void(&history, round, public_rounds(job));
+    return public_round_is_void(&history, round, count_rounds(job));
+}
+
+static bool public_may_change(const struct job *job)
+{
+    return steward_status(job).spec->rules != PUBLIC_RULES_2_0;
+}
+
+static bool public_prepare(struct runs *runs, struct session *s, struct slice description, bool is_first)
+{
+    return runs->public_runs->prepare(runs->public_own, s, description, is_first);
 }
 
 const struct voted_runs voted_training = {.kind = &train_kind,
@@ -87,6 +94,8 @@ const struct voted_runs voted_training = {.kind = &train_kind,
                                           .fits = run_fits,
                                           .find = run_named,
                                           .public_plan = public_plan,
-                                          .public_rounds = public_rounds,
+                                          .public_rounds = count_rounds,
                                           .public_motion_serial = public_motion_serial,
-                                          .public_is_void = public_is_void};
+                                          .public_is_void = public_is_void,
+ .public_may_change = public_may_change,
+ .public_prepare = public_prepare};

@@ -21,7 +21,7 @@ struct public_driver_state {
 static struct guest_part *guest_of(void *own) { return &((struct public_driver_state *)own)->guest; }
 static bool is_guest(const struct public_runs *all) { return all->role == &guest_role; }
 static bool is_steward(const struct public_runs *all) { return all->role == &steward_role; }
-static void stop(void *own) { ((struct public_runs *)own)->is_stopping = true; }
+static void stop(void *own) { public_runs_stop(own); }
 static void list_work(void *own, struct work_list *l) { public_list_work(own, l); }
 static void add_credits(void *own, json_t *credits) { public_add_credits(own, credits); }
 static json_t *training(void *own, struct session *s) { return public_training(own, s); }

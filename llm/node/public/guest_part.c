@@ -5,6 +5,7 @@
 
 #include "llm/node/public/guest_report.h"
 #include "llm/node/public/work.h"
+#include "node/home/public_home.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
 #include "node/runtime.h"
@@ -39,6 +40,8 @@ static void start_work(struct guest_part *g, struct slice payload)
     const bool is_current = status.spec && hash_equal(&status.run, &w->run);
     struct public_run *run = is_current ? public_runs_get(g->runs, &w->run, status.spec) : NULL;
     const struct public_work_result failed = {.serial = w->serial, .err = CORE_ERR_INTERRUPTED};
+    g->runs->mirrors = g->told_mirrors;
+    mirrors_keep(&g->runs->mirrors, &status.mirrors);
     if (run)
         public_work_start(run, payload);
     else if (w->kind != PUBLIC_WORK_DROP)
@@ -174,8 +177,20 @@ static enum core_err open_machine(struct guest_part *g)
     return err;
 }
 
+// `join` may name other mirrors while the peer runs.
+static void read_mirrors(struct guest_part *g)
+{
+    uint8_t *text = NULL;
+    size_t size = 0;
+    if (home_read(&g->runs->parts->rt->home, PUBLIC_HOME_MIRRORS, MIRRORS_TEXT_SIZE, &text, &size) ||
+        !mirrors_read((struct slice){text, size}, &g->told_mirrors))
+        g->told_mirrors.count = 0;
+    free(text);
+}
+
 void guest_part_second(struct guest_part *g)
 {
+    read_mirrors(g);
     const enum core_err err = g->guest ? CORE_ERR_OK : open_machine(g);
     if (err) {
         event_emit(&g->runs->parts->rt->events, "problem.work", EV_TEXT("why", core_error_text(err)));

@@ -16,11 +16,13 @@ struct guest_part {
     struct outbox out;
     bool is_performing, is_resting;
     struct public_stewards stewards;
+    struct mirrors told_mirrors;  // those that `join` has named
     // The updates of its latest openings. Offered earlier, they would tell a steward that probes for them the draw.
     struct core_hash opened[GUEST_OFFERED_UPDATES];
     struct {  // what its log has said last (guest_report.h)
         struct core_hash sentences[GUEST_SENTENCES];
         enum guest_activity activity;
+        enum public_delay delay;
         uint64_t round, next_ms;
     } told;
 };

@@ -58,7 +58,7 @@ static void write_downloads(const struct guest_part *g, const struct guest_statu
     if (!run || !run->input_bytes) return;
     const struct run_spec *t = &s->spec->training;
     snprintf(out, SENTENCE_SIZE, "%s once, and then %s a round; it sends up to %s a round",
-             amount(a, run->input_bytes + public_model_bytes(t), "B"), amount(b, public_step_size(t), "B"),
+             amount(a, run->input_bytes + public_model_bytes(t), "B"), amount(b, public_step_size(t) + (uint64_t)spec_shards(t)->stride * (DATA_SHARD_BYTES >> 16), "B"),
              amount(c, g->stewards.count * tensors_parameters(spec_model(t)), "B"));
 }
 
@@ -68,7 +68,7 @@ static void write_needs(const struct guest_part *g, const struct guest_status *s
     const struct public_run *run = run_of(g, s);
     if (!run || !run->input_bytes) return;
     const struct run_spec *t = &s->spec->training;
-    const double operations = 1e9 * compute_gflop(spec_model(t), t->hyper.inner_steps), seconds = t->deadline_ms / 1e3;
+    const double operations = 1e9 * compute_gflop(spec_model(t), t->hyper.inner_steps), seconds = public_deadline_ms(s->spec, s->head) / 1e3;
     snprintf(out, SENTENCE_SIZE, "%s of memory, %s of disk, and a unit within %g s, which takes at least %s",
              amount(a, public_memory_bytes(t, false), "B"), amount(b, run->input_bytes + public_disk_bytes(t), "B"),
              seconds, amount(c, seconds > 0 ? (uint64_t)(operations / seconds) : 0, "FLOP/s"));
@@ -93,6 +93,23 @@ static void write_share(const struct guest_part *g, const struct guest_status *s
     }
 }
 
+static bool only_waits(enum guest_activity activity)
+{
+    return activity == GUEST_WAITS_FOR_RUN || activity == GUEST_WAITS_FOR_ROUND || activity == GUEST_HAS_SEALED ||
+           activity == GUEST_RUN_HAS_ENDED;
+}
+
+static const char *const delays[PUBLIC_DELAYS] = {
+    [PUBLIC_LACKS_INPUTS] = "waiting for the stewards, who have adopted a run and still lack its data",
+    [PUBLIC_LACKS_QUORUM] = "waiting for the stewards, of whom too few are online to decide",
+    [PUBLIC_WORK_FAILS] = "waiting for the stewards, whose own work for the run keeps failing"};
+
+static const char *cause_of_pause(const struct guest_status *s)
+{
+    if (s->head && s->head->stage == PUBLIC_SETTLING) return "the training is over, and the stewards check its last rounds";
+    return s->missed ? "waiting for the next round, since this one's deadline has passed" : "waiting for the next round";
+}
+
 static void write_activity(const struct guest_part *g, const struct guest_status *s, char out[SENTENCE_SIZE])
 {
     const struct public_run *run = run_of(g, s);
@@ -101,6 +118,10 @@ static void write_activity(const struct guest_part *g, const struct guest_status
     write_share(g, s, share);
     if (public_error_is_refusal(s->err) && s->activity == GUEST_FETCHES_INPUTS && !share[0]) {
         snprintf(out, SENTENCE_SIZE, "waiting until this machine can do the run's work");
+        return;
+    }
+    if (s->delay && only_waits(s->activity)) {
+        (void)snprintf(out, SENTENCE_SIZE, "%s", delays[s->delay]);
         return;
     }
     switch (s->activity) {
@@ -119,7 +140,7 @@ static void write_activity(const struct guest_part *g, const struct guest_status
         else
             snprintf(out, SENTENCE_SIZE, "round %llu: its result is sealed", number);
         break;
-    case GUEST_WAITS_FOR_ROUND: snprintf(out, SENTENCE_SIZE, "waiting for the next round"); break;
+    case GUEST_WAITS_FOR_ROUND: snprintf(out, SENTENCE_SIZE, "%s", cause_of_pause(s)); break;
     case GUEST_RESTS: snprintf(out, SENTENCE_SIZE, "resting: %s", g->runs->parts->devices->rests); break;
     case GUEST_IS_EXCLUDED:
         snprintf(out, SENTENCE_SIZE, "excluded, since the stewards' replay differs from a result of this peer");
@@ -168,7 +189,7 @@ static void write_problem(const struct guest_part *g, const struct guest_status 
         snprintf(out, SENTENCE_SIZE,
                  "this machine keeps missing the run's deadline of %g s, so its results don't count; it needs a faster "
                  "device or line, or more of them by `mycel lend`",
-                 s->spec->training.deadline_ms / 1e3);
+                 public_deadline_ms(s->spec, s->head) / 1e3);
 }
 
 void guest_report_checks(const struct guest_part *g, struct checks *c)
@@ -199,7 +220,7 @@ void guest_report_changes(struct guest_part *g)
     struct runtime *rt = g->runs->parts->rt;
     const uint64_t round = s.head ? s.head->round : 0;
     // Steps and bytes change all the time.
-    const bool goes_on = s.activity == g->told.activity && round == g->told.round && rt->now_ms < g->told.next_ms;
+    const bool goes_on = s.activity == g->told.activity && s.delay == g->told.delay && round == g->told.round && rt->now_ms < g->told.next_ms;
     const bool is_quiet = goes_on || (s.activity == GUEST_WAITS_FOR_ROUND && !s.head);
     for (uint32_t i = 0; i < GUEST_SENTENCES; i++) {
         char text[SENTENCE_SIZE] = "";
@@ -212,6 +233,7 @@ void guest_report_changes(struct guest_part *g)
     }
     if (is_quiet) return;
     g->told.activity = s.activity;
+    g->told.delay = s.delay;
     g->told.round = round;
     g->told.next_ms = rt->now_ms + PROGRESS_MS;
 }
@@ -237,7 +259,8 @@ json_t *guest_report_json(const struct guest_part *g)
         sentences[i].write(g, &s, text);
         if (text[0]) json_object_set_new(texts, sentences[i].name, json_path(text));
     }
-    return json_pack("{s:s, s:i, s:i, s:o, s:s, s:s?, s:o, s:I, s:i, s:o, s:o}", "activity", activities[s.activity],
+    static const char *const causes[PUBLIC_DELAYS] = {NULL, "lacks_data", "lacks_quorum", "work_fails"};
+    return json_pack("{s:s?, s:s, s:i, s:i, s:o, s:s, s:s?, s:o, s:I, s:i, s:o, s:o}", "delay", causes[s.delay], "activity", activities[s.activity],
                      "stewards", (int)g->stewards.count, "linked", (int)s.linked, "run",
                      s.spec ? json_hash(&s.run) : json_null(), "standing", public_standing_name(s.standing), "outcome",
                      public_outcome_name(s.outcome), "outcome_round",

@@ -7,7 +7,7 @@
 #include "mesh/store/object.h"
 #include "node/store/shared_store.h"
 
-enum { OFFERED_OBJECTS_MAX = 40 };  // objects
+enum { OFFERED_OBJECTS_MAX = 240 };  // objects
 
 struct offered_hash {
     struct core_hash hash;  // first, for the table

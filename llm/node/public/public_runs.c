@@ -63,6 +63,12 @@ void public_runs_open(struct public_runs *all, struct work_parts *parts, const s
     lease_book_each_run(&all->book, add_found, all);
 }
 
+void public_runs_stop(struct public_runs *all)
+{
+    all->is_stopping = true;
+    while (all->mirror_worker_count) worker_stop(&all->mirror_workers[--all->mirror_worker_count]);
+}
+
 void public_runs_close(struct public_runs *all)
 {
     while (all->first) free_run(all->first);

@@ -9,6 +9,7 @@
 #include "llm/node/models/run_text.h"
 #include "llm/node/public/model_state.h"
 #include "llm/node/public/offered_objects.h"
+#include "core/mirrors.h"
 #include "node/compute/worker.h"
 #include "node/parts.h"
 #include "runs/train/public/public_work.h"
@@ -41,7 +42,7 @@ struct public_run {
     struct public_runs *all;
     struct public_run *next;
     struct core_hash id;
-    bool has_spec, is_ending, is_sweeping, is_storing;
+    bool has_spec, is_ending, is_sweeping, is_storing, fetches_ahead;
     struct public_spec spec;
     struct leases leases;
     uint64_t round;               // of the last DROP
@@ -55,6 +56,10 @@ struct public_run {
     struct public_model stored;  // a guest's latest model in the store
     struct core_hash summed[3];  // the step and the model of a steward's last sum, which may not be decided yet
     struct public_archive archive;
+    // Before a steward's vote: its inputs are being fetched, are all here, or have failed for that cause.
+    enum { VOTE_UNPREPARED, VOTE_PREPARING, VOTE_PREPARED, VOTE_FAILED } vote;
+    enum core_err vote_err;
+    char vote_why[PUBLIC_WHY_SIZE];
 };
 
 struct public_runs {
@@ -64,6 +69,10 @@ struct public_runs {
     struct lease_book book;
     struct offered_objects offers;
     struct public_run *first;
+    // A guest's: the mirrors that it may use now, and workers for their downloads, the second one for those ahead.
+    struct mirrors mirrors;
+    struct worker mirror_workers[2];
+    uint32_t mirror_worker_count;
     bool is_stopping;
     bool is_verifying;  // a command waits for a replay
 };
@@ -77,6 +86,7 @@ static inline bool public_error_is_refusal(enum core_err err)
 
 // Finds the runs that have objects in the home.
 void public_runs_open(struct public_runs *all, struct work_parts *parts, const struct public_role *role, void *own);
+void public_runs_stop(struct public_runs *all);
 void public_runs_close(struct public_runs *all);  // after the workers have stopped
 struct public_run *public_runs_find(const struct public_runs *all, const struct core_hash *id);
 // Finds or adds a run. NULL: there is no memory, or its data is still being deleted.

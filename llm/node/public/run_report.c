@@ -139,7 +139,7 @@ static void add_losses(const struct public_view *v, json_t *run)
 static void add_pace(const struct public_view *v, json_t *run)
 {
     const struct public_manifest *head = v->head;
-    const uint32_t total = v->spec->training.rounds, steps = head ? head->model.trained : 0;
+    const uint32_t total = public_rounds(v->spec, head), steps = head ? head->model.trained : 0;
     const bool trains = !head || head->stage == PUBLIC_TRAINING;
     const uint64_t round = head ? head->round : 0, since = round > PACE_ROUNDS ? round - PACE_ROUNDS : 1;
     double round_s = NAN, left_s = NAN, tokens_per_s = 0;
@@ -226,6 +226,7 @@ static const char *stage_text(const struct public_view *v)
                                         [STEWARD_WAITS_FOR_UPDATES] = "fetching the updates",
                                         [STEWARD_WAITS_FOR_OWN_UNIT] = "training the stewards' unit",
                                         [STEWARD_SUMS] = "summing",
+                                        [STEWARD_COMPUTES_AGAIN] = "computing a unit again on the processor",
                                         [STEWARD_WAITS_FOR_STEWARDS] = "waiting for the other stewards",
                                         [STEWARD_IS_IDLE] = "finished"};
     if (v->job) return waits[steward_status(v->job).wait];
@@ -280,7 +281,8 @@ static json_t *failure_json(const struct public_view *v)
 static json_t *wrong_work_json(const struct public_view *v)
 {
     char id[9];
-    if (!v->head || v->head->wrong_round == PUBLIC_NO_ROUND) return json_null();
+    if (!v->head) return json_null();
+    if (v->head->wrong_round == PUBLIC_NO_ROUND) return public_unchecked_json(v->head);
     const unsigned long long number = v->head->wrong_round + 1;
     hex_encode(id, v->run.bytes, 4);
     return json_pack(
@@ -296,9 +298,12 @@ static json_t *public_json(const struct public_view *v)
 {
     const struct public_manifest *head = v->head;
     const uint32_t honest = head ? head->honest : v->spec->honest, units = head ? head->units : 0;
-    const double chance = units ? public_wrong_chance(units, MIN(honest, head->delivered)) : 0;
+    const uint32_t ready = head && head->rules ? head->ready : MIN(honest, head ? head->delivered : 0);
+    const double chance = units && !head->is_vouched_only ? public_wrong_chance(units, ready) : 0;
     json_t *guests = guest_counts_json(v);
-    return json_pack("{s:s?, s:s?, s:i, s:i, s:o, s:b, s:i, s:o, s:o}", "stage",
+    put(guests, "ready", count_json(ready));
+    put(guests, "vouched", count_json(head ? head->vouched : 0));
+    return json_pack("{s:b, s:b, s:s?, s:s?, s:i, s:i, s:o, s:b, s:i, s:o, s:o}", "vouched_only", head && head->is_vouched_only, "warms_up", head && head->warm_up, "stage",
                      head ? public_stage_name(head->stage) : NULL, "ending",
                      head && head->stage != PUBLIC_TRAINING ? public_ending_name(head->ending) : NULL, "honest",
                      (int)honest, "units", (int)units, "wrong_chance", json_number(MIN(chance, 1)), "places_full",
@@ -331,6 +336,12 @@ json_t *public_run_row_json(const struct public_view *v)
     return o;
 }
 
+static json_t *difference_json(const struct public_view *v, size_t steward)
+{
+    const struct steward_difference *d = v->job && v->head ? &steward_status(v->job).differences[steward] : NULL;
+    return d && d->round ? json_pack("{s:o, s:i}", "round", count_json(d->round), "unit", (int)d->unit) : json_null();
+}
+
 static json_t *stewards_json(const struct public_view *v)
 {
     const struct work_parts *p = v->all->parts;
@@ -341,8 +352,9 @@ static json_t *stewards_json(const struct public_view *v)
         const char *state = id_equal(id, &p->self->key.id)
                                 ? "alive"
                                 : gossip_state_name(gossip_state_of(peer_gossip(p->protocol->peer), id));
-        json_array_append_new(list, json_pack("{s:s, s:o, s:s?}", "peer", member_name(p->protocol->peer, id, name),
-                                              "id", json_id(id), "state", v->job ? state : NULL));
+        json_array_append_new(list, json_pack("{s:s, s:o, s:s?, s:o}", "peer", member_name(p->protocol->peer, id, name),
+                                              "id", json_id(id), "state", v->job ? state : NULL, "differs",
+                                              difference_json(v, (size_t)(id - stewards->ids))));
     }
     return list;
 }
@@ -351,7 +363,7 @@ json_t *public_run_details_json(const struct public_view *v)
 {
     json_t *o = public_run_row_json(v), *public = json_object_get(o, "public");
     const struct public_run *run = public_runs_find(v->all, &v->run);
-    put(public, "plan", public_plan_json(v->spec, v->head ? v->head->honest : v->spec->honest));
+    put(public, "plan", public_plan_json(v->spec, v->head, v->head ? v->head->vouched : 0));
     put(public, "stewards", stewards_json(v));
     add_history(v, o);
     if (!v->job) return o;

@@ -1,5 +1,6 @@
 #include "llm/node/public/steward_part.h"
 
+#include "llm/jobs/train/model_spec.h"
 #include "llm/node/public/archive.h"
 #include "llm/node/public/work.h"
 #include "node/home/self.h"
@@ -36,6 +37,13 @@ bool steward_part_is_stranded(const struct public_runs *all, const struct job *j
     return council && council_has_stranded(council, job, all->parts->self->revoked.roster.serial);
 }
 
+// A run that a vote has ended takes its empty rounds even before its turn.
+static bool has_trained(const struct job *job)
+{
+    const struct public_manifest *head = steward_status(job).head;
+    return head && head->model.trained;
+}
+
 bool steward_part_is_over(const struct public_runs *all, const struct job *job)
 {
     const struct public_manifest *head = steward_status(job).head;
@@ -44,7 +52,7 @@ bool steward_part_is_over(const struct public_runs *all, const struct job *job)
     const uint64_t serial = find_serial(all, job);
     const struct job *other;
     for (uint32_t i = 0; serial && (other = peer_job_at(peer_of(all), i, &public_kind)); i++)
-        if (steward_status(other).head && find_serial(all, other) > serial) return true;
+        if (has_trained(other) && find_serial(all, other) > serial) return true;
     return false;
 }
 
@@ -72,8 +80,8 @@ const struct job *steward_part_current(const struct public_runs *all)
 
 static void renew_offers(struct public_runs *all)
 {
-    _Static_assert(2 + 3 + 3 * (PUBLIC_KEPT_ROUNDS + 2) <= OFFERED_OBJECTS_MAX,
-                   "the inputs, a sum and the recent rounds");
+    _Static_assert(2 + 3 + 3 * (PUBLIC_KEPT_ROUNDS + 2) + 3 * DATA_SHARDS_WIDTH_MAX + 1 <= OFFERED_OBJECTS_MAX,
+                   "the inputs, a sum, the recent rounds, and the shards of this round and the next");
     struct core_hash roots[OFFERED_OBJECTS_MAX];
     uint32_t count = 0;
     const struct job *job = steward_part_current(all);
@@ -84,6 +92,10 @@ static void renew_offers(struct public_runs *all)
         struct public_manifest m;
         roots[count++] = training->dataset;
         if (training->has_base) roots[count++] = training->base;
+        const struct data_shards *shards = spec_shards(training);
+        for (uint64_t at = data_shards_first(shards, run->round);
+             run->text.data.list.size && at < data_shards_end(shards, run->round + 1); at++)
+            roots[count++] = run_spec_shard(training, run->text.data.list, at);
         for (uint32_t i = 0; i < 3; i++) roots[count++] = run->summed[i];
         for (uint64_t r = run->round > PUBLIC_KEPT_ROUNDS ? run->round - PUBLIC_KEPT_ROUNDS : 0; r <= run->round + 1;
              r++) {
@@ -177,27 +189,66 @@ static enum public_motion_kind motion_kind_of(enum council_act act)
     case COUNCIL_BACK: return PUBLIC_GO_BACK;
     case COUNCIL_END: return PUBLIC_STOP;
     case COUNCIL_REPLACE: return PUBLIC_REPLACE;
+    case COUNCIL_ROUNDS: return PUBLIC_SET_ROUNDS;
+    case COUNCIL_DEADLINE: return PUBLIC_SET_DEADLINE;
+    case COUNCIL_VOUCH: return PUBLIC_SET_VOUCHES;
     default: return PUBLIC_NO_MOTION;
     }
+}
+
+static void find_vouches(const struct job *council, uint64_t serial, struct public_vouches *out)
+{
+    _Static_assert((int)COUNCIL_VOUCHED_MAX == (int)PUBLIC_VOUCHED_MAX, "a motion has room for all vouches");
+    struct council_vouch vouches[COUNCIL_VOUCHED_MAX];
+    out->count = council_vouches(council, serial, vouches);
+    for (uint32_t i = 0; i < out->count; i++) {
+        const struct core_hash owner = hash_bytes(vouches[i].owner.data, vouches[i].owner.size);
+        struct reader r = reader_over(owner.bytes, sizeof owner.bytes);
+        out->items[i] = (struct public_vouch){vouches[i].guest, read_u64(&r) | 1};
+    }
+}
+
+// A vouch alone wakes no finished run.
+static bool find_motion(const struct job *council, const struct job *job, struct public_motion *out)
+{
+    const uint32_t old_acts = 1u << COUNCIL_HONEST | 1u << COUNCIL_BACK | 1u << COUNCIL_END;
+    const struct steward_status status = steward_status(job);
+    const uint64_t serial = status.head ? status.head->motion_serial : 0;
+    const uint32_t acts = status.spec->rules ? UINT32_MAX : old_acts;
+    struct council_motion voted;
+    if (status.head && status.head->stage == PUBLIC_FINISHED &&
+        !council_motion_after(council, &job->run, serial, acts & ~(1u << COUNCIL_VOUCH), &voted))
+        return false;
+    if (!council_motion_after(council, &job->run, serial, acts, &voted)) return false;
+    *out = (struct public_motion){.kind = motion_kind_of(voted.act),
+                                  .serial = voted.serial,
+                                  .value = voted.value,
+                                  .leaves = voted.leaves,
+                                  .joins = voted.joins};
+    if (voted.act == COUNCIL_VOUCH) find_vouches(council, voted.serial, &out->vouches);
+    return true;
 }
 
 static void tell_votes(struct public_runs *all, const struct job *job)
 {
     const struct job *council = council_of(peer_of(all));
-    struct council_motion voted;
+    struct steward_event event = {.kind = STEWARD_APPROVED};
+    struct mirrors mirrors;
     if (!find_serial(all, job)) return;
-    if (steward_status(job).head || job == steward_part_current(all))
-        steward_part_tell(all, &job->run, &(struct steward_event){.kind = STEWARD_APPROVED});
-    const struct public_manifest *head = steward_status(job).head;
-    if (!council_motion_after(council, &job->run, head ? head->motion_serial : 0, &voted)) return;
-    const struct public_motion motion = {motion_kind_of(voted.act), voted.serial, voted.value, voted.leaves,
-                                         voted.joins};
-    steward_part_tell(all, &job->run, &(struct steward_event){.kind = STEWARD_MOTION, .motion = motion});
+    event.is_ended = council_has_ended(council, &job->run);
+    if (steward_status(job).head || event.is_ended || job == steward_part_current(all))
+        steward_part_tell(all, &job->run, &event);
+    event.kind = STEWARD_MIRRORS;
+    if (mirrors_read(council_mirrors(council), &mirrors)) event.mirrors = mirrors_tags(&mirrors);
+    steward_part_tell(all, &job->run, &event);
+    event.kind = STEWARD_MOTION;
+    if (find_motion(council, job, &event.motion)) steward_part_tell(all, &job->run, &event);
 }
 
 void steward_part_second(struct public_runs *all)
 {
     const struct job *job;
+    const struct job *council = council_of(peer_of(all));
     for (uint32_t i = 0; (job = peer_job_at(peer_of(all), i, &public_kind)); i++) {
         tell_votes(all, job);
         const struct steward_status status = steward_status(job);
@@ -210,7 +261,8 @@ void steward_part_second(struct public_runs *all)
     for (struct public_run *run = all->first, *next; run; run = next) {
         next = run->next;
         const bool has_job = peer_job_find(peer_of(all), &run->id, &public_kind);
-        if (!has_job && tombstones_has(peer_tombstones(peer_of(all)), &run->id)) public_run_end(run);
+        const bool is_refused = council && council_has_refused(council, &run->id);
+        if (!has_job && (is_refused || tombstones_has(peer_tombstones(peer_of(all)), &run->id))) public_run_end(run);
     }
     renew_offers(all);
 }

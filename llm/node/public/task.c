@@ -6,12 +6,16 @@
 #include <sys/param.h>
 
 #include "llm/node/models/held_out.h"
+#include "node/clock.h"
 #include "node/home/self.h"
 #include "node/net/network.h"
 #include "node/runtime.h"
+#include "runs/ledger/record/folder.h"
 
 // Updates leave some transfers to lists, models and the owner.
 enum { UPDATE_TRANSFERS = TRANSFERS_MAX - PUBLIC_STEWARDS_MAX, QUEUED_MS = 50 };
+// For what a guest needs once, a mirror has at least this long to begin, and must then keep up with 20 Mbit/s.
+enum { MIRROR_ONCE_MS = 3000, MIRROR_CHUNK_MS = 420 };
 
 struct public_task *public_task_new(struct public_run *run, const struct public_work *work)
 {
@@ -23,6 +27,7 @@ struct public_task *public_task_new(struct public_run *run, const struct public_
     t->result.serial = work->serial;
     t->round = MAX(run->round, work->round);
     t->needed_round = t->until_ms = UINT64_MAX;
+    t->mirror_until_ms = node_clock_ms() + work->patience_ms;
     while (*last) last = &(*last)->next;
     return *last = t;
 }
@@ -171,6 +176,7 @@ void public_task_on_device(struct public_task *t, public_step *step, public_stag
     t->job.subject = t->run->id;
     t->job.for_others = !t->run->all->role->is_steward;
     t->job.memory_bytes = work_memory(t->parts->bases, &t->run->spec.training, 0);
+    t->job.mapped = t->work.is_on_processor;
     t->job.near = t->job.aside ? NULL : t->run->device;
     t->job.run = run_on_device;
     t->job.undo = undo;
@@ -186,6 +192,7 @@ static void fetched(void *context, enum core_err err)
     public_stage *otherwise = t->otherwise;
     t->otherwise = NULL;
     t->fetch.only = NULL;
+    t->fetch.is_model = t->fetch.is_once = false;
     t->fetch.err = err;
     if (err && err != CORE_ERR_NO_SPACE && otherwise) {
         t->then = otherwise;
@@ -246,6 +253,67 @@ static bool start_transfer(struct public_task *t)
     return err != CORE_ERR_LIMIT;
 }
 
+static enum core_err fetch_from_mirror(struct public_task *t, struct compute *none)
+{
+    (void)none;
+    t->fetch.err = mirror_fetch(&t->mirror);
+    return CORE_ERR_OK;
+}
+
+static void turn_to_stewards(struct public_task *t)
+{
+    t->then = t->after_fetch;
+    if (t->fetch.err) {
+        t->mirror_until_ms = 0;
+        event_emit(&t->parts->rt->events, "guest.mirror_failed", EV_TEXT("why", core_error_text(t->fetch.err)));
+    }
+    if (shared_store_has(t->parts->store, &t->fetch.root))
+        fetched(t, CORE_ERR_OK);
+    else
+        (void)start_transfer(t);
+}
+
+static bool are_on_loopback(const struct roster *roster)
+{
+    for (const struct roster_steward *s = roster->stewards; s < roster->stewards + roster->count; s++)
+        for (uint32_t i = 0; i < s->addresses.count; i++)
+            if (!address_is_loopback(&s->addresses.items[i])) return false;
+    return true;
+}
+
+// False: the stewards are asked at once, as after a mirror has failed this task.
+static bool start_mirror(struct public_task *t)
+{
+    struct public_runs *all = t->run->all;
+    const uint64_t now_ms = node_clock_ms();
+    const bool has_time = t->fetch.is_once ? t->mirror_until_ms > 0 : now_ms < t->mirror_until_ms;
+    if (!all->mirrors.count || t->fetch.only || !has_time) return false;
+    for (; all->mirror_worker_count < 2; all->mirror_worker_count++)
+        if (worker_start(&all->mirror_workers[all->mirror_worker_count], "mirror", &t->parts->rt->inbox, NULL, NULL, NULL))
+            return false;
+    t->mirror = (struct mirror_fetch){.store = t->parts->store,
+                                      .mirrors = all->mirrors,
+                                      .turn = t->parts->self->key.id.bytes[0],
+                                      .allows_loopback = are_on_loopback(&t->parts->self->revoked.roster),
+                                      .count = 1,
+                                      .roots = {t->fetch.root},
+                                      .size_limit = t->fetch.size_limit,
+                                      .until_ms = t->mirror_until_ms,
+                                      .cancelled = &t->job.job.cancelled};
+    if (t->fetch.is_once) {
+        t->mirror.until_ms = now_ms + MAX(t->work.patience_ms, MIRROR_ONCE_MS);
+        t->mirror.chunk_ms = MIRROR_CHUNK_MS;
+    }
+    if (t->fetch.is_model) {
+        t->mirror.count = public_model_objects(&t->run->spec.training, &t->wanted, t->mirror.roots);
+        t->mirror.names[0] = RECORD_LATEST;
+        t->mirror.names[1] = RECORD_OUTER;
+    }
+    t->after_fetch = t->then;
+    public_task_on(t, &all->mirror_workers[t->ended != NULL], fetch_from_mirror, turn_to_stewards);
+    return true;
+}
+
 void public_task_fetch(struct public_task *t, const struct core_hash *root, uint64_t size_limit, uint64_t until,
                        public_stage *then)
 {
@@ -255,7 +323,7 @@ void public_task_fetch(struct public_task *t, const struct core_hash *root, uint
     const enum core_err err = leases_take(&t->run->leases, root, until);
     if (err || shared_store_has(t->parts->store, root))
         fetched(t, err);
-    else
+    else if (!start_mirror(t))
         (void)start_transfer(t);
 }
 

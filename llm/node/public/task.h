@@ -2,7 +2,8 @@
 // names the function that goes on after it. Loop's thread, but for the stages' `step`.
 //
 //   ON_LOOP --public_task_on, _on_device--> ON_THREAD --> ON_LOOP
-//   ON_LOOP --public_task_fetch--> [QUEUED, while all transfers are in use -->] FETCHES --> ON_LOOP
+//   ON_LOOP --public_task_fetch--> [ON_THREAD, while a mirror delivers -->] [QUEUED, while all transfers are in use -->]
+//           FETCHES --> ON_LOOP
 //   ON_LOOP --public_task_line_up--> BEHIND --the earlier task of its kind has ended--> ON_LOOP
 //   ON_LOOP --public_task_end, or a stage's error--> answered and freed
 //
@@ -12,6 +13,7 @@
 #define LLM_NODE_PUBLIC_TASK_H
 
 #include "llm/node/public/public_runs.h"
+#include "llm/node/public/mirror_fetch.h"
 #include "node/compute/devices.h"
 #include "node/store/transfers.h"
 
@@ -40,13 +42,21 @@ struct public_task {
         uint64_t size_limit;
         const struct chunk_set *only;
         enum core_err err;  // for `otherwise`
+        bool is_model;      // the root is `wanted`'s first object; a mirror delivers the second one beside it
+        bool is_once;       // a guest needs it only before its first unit, which may take many rounds
     } fetch;
+    struct mirror_fetch mirror;
+    uint64_t mirror_until_ms;
+    public_stage *after_fetch;
     uint8_t *bytes;  // malloc'd
     size_t size;
 
     // ---- work_model.c ----
     struct public_model wanted, from, to;  // the model of `work.round`, and those before and after a step
     struct core_hash step_root;
+    uint32_t rounds;              // public_rounds of that round
+    uint64_t position, end;       // of the shards that are left to fetch
+    public_stage *with_shards;
     uint64_t most_steps;
     bool has_tried_whole, is_unstored;
     uint32_t object;            // index of the input or the model's object that is being fetched
@@ -69,7 +79,7 @@ void public_task_on(struct public_task *t, struct worker *worker, public_step *s
 // The caller has set the device job's `kind`, `gflop` and `aside`. The step may be repeated on another device.
 void public_task_on_device(struct public_task *t, public_step *step, public_stage *then);
 // Leases an object until that round, and fetches it from the request's sources, or without any from the stewards,
-// unless it is here. `size_limit` 0: any size.
+// unless it is here. A guest tries its mirrors first. `size_limit` 0: any size.
 void public_task_fetch(struct public_task *t, const struct core_hash *root, uint64_t size_limit, uint64_t until,
                        public_stage *then);
 void public_task_end(struct public_task *t, enum core_err err);

@@ -8,6 +8,8 @@
 #include "llm/node/public/guest_part.h"
 #include "llm/node/public/run_report.h"
 #include "llm/node/public/steward_part.h"
+#include "llm/node/public/vote_inputs.h"
+#include "node/control/names.h"
 #include "node/doctor/checks.h"
 #include "node/home/self.h"
 #include "node/look/work_list.h"
@@ -53,7 +55,7 @@ static void show(const struct public_view *v, struct session *s)
 {
     const double asked = session_number(s, "round", -1);
     if (asked < 0) {
-        const bool is_wrong = v->head && v->head->wrong_round != PUBLIC_NO_ROUND;
+        const bool is_wrong = v->head && !public_manifest_is_result(v->head);
         session_end(s, is_wrong ? core_error_exit(CORE_ERR_VERIFY_FAILED) : 0, public_run_details_json(v));
         return;
     }
@@ -142,7 +144,7 @@ static bool is_leased(void *own, const struct core_hash *object)
     return lease_book_has(&((struct public_runs *)own)->book, object);
 }
 
-const struct public_run_hooks public_run_hooks = {.fits = fits, .answer = answer, .list = list, .is_leased = is_leased};
+const struct public_run_hooks public_run_hooks = {.fits = fits, .answer = answer, .list = list, .is_leased = is_leased, .prepare = vote_inputs_prepare};
 
 // ---- reports ----
 
@@ -170,7 +172,7 @@ void public_list_work(struct public_runs *all, struct work_list *l)
                                    .state = strcmp(text_of(row, "state"), "running") ? WORK_WAITING : WORK_RUNNING,
                                    .created_s = t->created_ms / 1000,
                                    .done = v.head ? v.head->model.trained : 0,
-                                   .total = t->rounds,
+                                   .total = public_rounds(v.spec, v.head),
                                    .left_s = json_number_value(json_object_get(progress, "left_s")),
                                    .progress = progress,
                                    .cause = json_is_object(wait) ? text_of(wait, "cause") : text_of(row, "stage"),
@@ -184,6 +186,12 @@ void public_checks(struct public_runs *all, struct checks *c)
     struct public_view v;
     for (uint32_t i = 0; view_at(all, i, &v) && v.job; i++) {
         const struct steward_status s = steward_status(v.job);
+        for (uint32_t k = 0; s.head && s.head->stage != PUBLIC_FINISHED && k < s.head->stewards.count; k++) {
+            char name[64];
+            if (s.differences[k].round)
+                checks_add(c, TROUBLE_STEWARD_DIFFERS,
+                           member_name(all->parts->protocol->peer, &s.head->stewards.ids[k], name), NULL);
+        }
         if (public_error_is_refusal(s.err) && !all->parts->rt->disk.full)
             checks_add(c, TROUBLE_PUBLIC_UNFIT, all->parts->self->own.name, "why",
                        s.why && s.why[0] ? s.why : core_error_text(s.err), NULL);

@@ -96,10 +96,16 @@ static void start_update(struct public_task *t)
 
 // ---- MODEL ----
 
+static void end_model(struct public_task *t)
+{
+    public_task_fetch_ahead(t);
+    succeed(t);
+}
+
 // A steward that is behind asks in each round. Side by side, none of those downloads might end.
 static void start_model(struct public_task *t)
 {
-    public_task_get_model(t, succeed);
+    public_task_get_model(t, end_model);
 }
 
 // ---- DROP ----

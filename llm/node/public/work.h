@@ -13,6 +13,14 @@ void public_inputs_start(struct public_task *t);
 void public_train_start(struct public_task *t);
 void public_sum_start(struct public_task *t);
 
+// ---- work_shards.c ----
+// Gets the shards of the request's round into the store.
+void public_task_get_shards(struct public_task *t, public_stage *then);
+// On a guest: starts to fetch those of the next round, in a task of its own.
+void public_task_fetch_ahead(const struct public_task *t);
+// On a steward: gets all of them, by the list of `t->text`.
+void public_task_get_all_shards(struct public_task *t, public_stage *then);
+
 // ---- work_model.c ----
 // Gets the model of the request's round into the store, and except for a MODEL also into `t->model`.
 void public_task_get_model(struct public_task *t, public_stage *then);

@@ -1,7 +1,7 @@
 // PUBLIC_WORK_INPUTS: the objects that a peer needs once for a run. It refuses a run before any large download.
 //
 //   check the numerics and the memory -> fetch the indices -> check the disk -> fetch the objects -> open them
-//   -> on a steward, compute the model of round 0
+//   -> on a steward, compute the model of round 0, and fetch all shards
 #include <sys/param.h>
 
 #include "llm/hip/device.h"
@@ -9,6 +9,7 @@
 #include "llm/model/files/base.h"
 #include "llm/model/trainer.h"
 #include "llm/node/models/base_models.h"
+#include "llm/node/models/tensor_files.h"
 #include "llm/node/public/work.h"
 #include "llm/record/public_plan.h"
 #include "node/home/disk_space.h"
@@ -16,16 +17,19 @@
 #include "node/node.h"
 #include "node/runtime.h"
 
-enum { INPUTS_MAX = 2 };
+enum { INPUTS_MAX = 4 };
 
 // A guest needs a pretrained model only if it is frozen, since the run's own model has all other weights.
 static uint32_t list_inputs(const struct public_run *run, struct core_hash roots[INPUTS_MAX])
 {
     const struct run_spec *training = &run->spec.training;
-    roots[0] = training->dataset;
-    roots[1] = training->base;
-    const bool needs_base = run->all->role->is_steward ? training->has_base : run_spec_frozen(training) != NULL;
-    return needs_base ? 2 : 1;
+    const bool is_steward = run->all->role->is_steward;
+    uint32_t count = 0;
+    roots[count++] = training->dataset;
+    if (is_steward ? training->has_base : run_spec_frozen(training) != NULL) roots[count++] = training->base;
+    if (is_steward && training->continues) roots[count++] = training->params;
+    if (is_steward && run->spec.rules) roots[count++] = run->spec.block_key_object;
+    return count;
 }
 
 static enum core_err check_machine(struct public_task *t)
@@ -98,7 +102,7 @@ static enum core_err open_inputs(struct public_task *t)
     struct base *base = NULL;
     char why[CONFIG_WHY_SIZE] = "";
     enum core_err err = shared_store_sync(t->parts->store);
-    if (!err) err = run_text_open(t->parts->store, &training->dataset, config, &t->text);
+    if (!err) err = run_text_open(t->parts->store, training, &t->text);
     if (!err) err = data_check(&t->text.data, config, why);
     if (!err && run_spec_frozen(training)) err = base_hold(t->parts->bases, &training->base, &base, why);
     if (!err && base) err = model_base_fits(base->model, config, why);
@@ -113,11 +117,17 @@ static enum core_err make_first_model(struct public_task *t)
     const struct run_spec *training = &t->run->spec.training;
     const struct public_model first = {.params = training->params, .outer = training->outer};
     char why[CONFIG_WHY_SIZE] = "";
-    if (public_model_is_stored(t->parts->store, training, &first)) return CORE_ERR_OK;
-    enum core_err err = model_state_new(&t->made, training, &first);
-    if (!err)
-        err = base_first_params(t->parts->bases, run_spec_whole(training) ? &training->base : NULL,
-                                spec_model(training), training->seed, t->made->params, why);
+    struct core_hash roots[2];
+    enum core_err err = CORE_ERR_OK;
+    // An earlier run may have had the same first model, or the same momentum of zeros.
+    for (uint32_t i = public_model_objects(training, &first, roots); i-- > 0 && !err;)
+        err = leases_take(&t->run->leases, &roots[i], LEASE_FOR_GOOD);
+    if (err || public_model_is_stored(t->parts->store, training, &first)) return err;
+    err = model_state_new(&t->made, training, &first);
+    if (!err && training->continues)
+        err = shared_store_vector(t->parts->store, &training->params, spec_model(training), t->made->params);
+    else if (!err)
+        err = base_first_params(t->parts->bases, training, t->made->params, why);
     if (!err) err = model_state_store(t->made, training, &t->run->leases, LEASE_FOR_GOOD);
     model_state_release(&t->made);
     if (err == CORE_ERR_VERIFY_FAILED && !why[0])
@@ -125,11 +135,26 @@ static enum core_err make_first_model(struct public_task *t)
     return why[0] && err ? public_task_explain(t, err, "the first model can't be made: %s", why) : err;
 }
 
+// The description names the key twice, since its root doesn't show its hash.
+static enum core_err read_block_key(struct public_task *t)
+{
+    const struct public_spec *spec = &t->run->spec;
+    const enum core_err err =
+        shared_store_bytes(t->parts->store, &spec->block_key_object, CORE_HASH_SIZE, &t->bytes, &t->size);
+    if (err) return err;
+    const struct core_hash hash = hash_bytes(t->bytes, t->size);
+    t->result.bytes = (struct slice){t->bytes, t->size};
+    if (t->size == CORE_HASH_SIZE && hash_equal(&hash, &spec->block_key_hash)) return CORE_ERR_OK;
+    return public_task_explain(t, CORE_ERR_VERIFY_FAILED, "the run's key for address blocks isn't the described one");
+}
+
 static enum core_err prepare(struct public_task *t, struct compute *none)
 {
     (void)none;
-    const enum core_err err = open_inputs(t);
-    return err || !t->run->all->role->is_steward ? err : make_first_model(t);
+    enum core_err err = t->text.held ? CORE_ERR_OK : open_inputs(t);
+    if (err || !t->run->all->role->is_steward) return err;
+    if (t->run->spec.rules) err = read_block_key(t);
+    return err ? err : make_first_model(t);
 }
 
 static void finish(struct public_task *t)
@@ -140,17 +165,27 @@ static void finish(struct public_task *t)
     public_task_end(t, CORE_ERR_OK);
 }
 
+static void fetch_shards(struct public_task *t)
+{
+    if (t->run->all->role->is_steward && t->text.data.list.size)
+        public_task_get_all_shards(t, finish);
+    else
+        finish(t);
+}
+
 static void fetch_objects(struct public_task *t)
 {
     struct core_hash roots[INPUTS_MAX];
     const uint32_t count = list_inputs(t->run, roots);
     t->run->input_bytes = t->input_bytes;
-    if (t->object < count)
+    t->fetch.is_once = t->object < count;
+    if (t->object < count) {
         public_task_fetch(t, &roots[t->object++], 0, LEASE_OF_INPUT, fetch_objects);
-    else if (t->run->text.state == RUN_TEXT_READY)
-        finish(t);
-    else  // A large text is read completely, so it takes a worker that no round waits for.
-        public_task_on(t, &t->parts->devices->aside.worker, prepare, finish);
+        return;
+    }
+    if (t->run->text.state == RUN_TEXT_READY) t->text = run_text_hold(&t->run->text);
+    // A large text is read completely, so it takes a worker that no round waits for.
+    public_task_on(t, &t->parts->devices->aside.worker, prepare, fetch_shards);
 }
 
 static void fetch_indices(struct public_task *t)

@@ -204,6 +204,15 @@ static void fetch_whole(struct public_task *t)
         return;
     }
     t->otherwise = t->run->all->role->is_steward ? go_by_all_steps : fail_to_fetch;
+    t->fetch.is_once = true;
+    t->fetch.is_model = t->object == 0;
+    if (t->fetch.is_model && training_of(t)->hyper.outer_momentum > 0) {
+        const enum core_err err = leases_take(&t->run->leases, &roots[1], lease_of_model(t));
+        if (err) {
+            public_task_end(t, err);
+            return;
+        }
+    }
     public_task_fetch(t, &roots[t->object++], training_of(t)->elements * sizeof(float), lease_of_model(t), fetch_whole);
 }
 
@@ -294,5 +303,6 @@ void public_task_get_model(struct public_task *t, public_stage *then)
     t->with_model = then;
     t->most_steps = PUBLIC_KEPT_ROUNDS;
     t->needed_round = t->run->round;
-    route(t);
+    t->rounds = public_rounds(&t->run->spec, &m);
+    public_task_get_shards(t, route);
 }

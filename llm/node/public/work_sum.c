@@ -75,7 +75,7 @@ static void finish_step(struct public_task *t)
     run->summed[0] = t->result.object;
     (void)public_model_objects(training, &t->to, run->summed + 1);
     run->all->role->changed(run->all->own, run);
-    if (!public_measures_after(training, t->to.trained)) {
+    if (!public_measures_after(training, t->rounds, t->to.trained)) {
         succeed(t);
         return;
     }

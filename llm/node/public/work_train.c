@@ -23,12 +23,16 @@ static enum core_err train(struct public_task *t, struct compute *compute)
     const struct run_spec *training = &t->run->spec.training;
     const struct self *self = t->parts->self;
     if (!t->bytes && !(t->bytes = malloc(training->elements))) return CORE_ERR_NO_MEMORY;
+    if (!t->text.held) t->text = run_text_hold(&t->run->text);
+    enum core_err err = run_text_enter_round(t->parts->store, training, t->work.round, &t->text);
+    if (err) return public_task_explain(t, err, "the round's data can't be read: %s", core_error_text(err));
     const struct public_unit unit = {.spec = &t->run->spec,
                                      .model = &t->wanted,
-                                     .round = t->work.round,
+                                     .rounds = t->rounds,
+ .round = t->work.round,
                                      .unit = t->work.unit,
                                      .params = t->model->params,
-                                     .data = &t->run->text.data,
+                                     .data = &t->text.data,
                                      .update = (int8_t *)t->bytes};
     struct inner_steps steps = public_unit_steps(&unit);
     steps.cancelled = &t->job.job.cancelled;
@@ -38,7 +42,7 @@ static enum core_err train(struct public_task *t, struct compute *compute)
     const bool pretends = t->lies || self->fault_step_ms;
     if (pretends) steps.hurried = &never;
     struct train_result trained;
-    const enum core_err err = pretends ? inner_steps_pretend(&steps, self->fault_step_ms, &trained)
+    err = pretends ? inner_steps_pretend(&steps, self->fault_step_ms, &trained)
                                        : inner_steps_take(&steps, compute, &trained);
     if (err) return err;
     if (self->fault_slow) sleep(3);

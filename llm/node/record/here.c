@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "llm/jobs/train/model_spec.h"
+#include "llm/node/models/run_text.h"
 #include "runs/train/update_code.h"
 #include "node/store/shared_files.h"
 
@@ -12,6 +13,7 @@ struct search {
     const struct record *record;
     bool updates;
     enum core_err err;
+    struct slice list;  // of the data's shards; empty: none
 };
 
 // ---- finding ----
@@ -76,6 +78,15 @@ static int8_t *read_update(const struct record_here *h, const char *file)
     return NULL;
 }
 
+static void add_shards(struct search *s, uint64_t round)
+{
+    const struct run_spec *spec = &s->here->spec;
+    for (uint32_t i = 0; s->list.size && i < spec_shards(spec)->width; i++) {
+        const struct core_hash root = run_spec_shard(spec, s->list, data_shards_first(spec_shards(spec), round) + i);
+        if (shared_store_has(s->here->store, &root)) add(s, &root, RECORD_STORED, "");
+    }
+}
+
 static void look_at(void *context, const char *name, const char *kind, uint64_t round)
 {
     struct search *s = context;
@@ -83,7 +94,10 @@ static void look_at(void *context, const char *name, const char *kind, uint64_t 
     if (s->err || round < s->here->from_round) return;
     const bool params = run_file_has_params(kind);
     if (params && !snapshot_peek(s->here->home, name, &head) && spoken_of(s, &head.params_hash, false))
+    {
         add(s, &head.params_hash, RECORD_PARAMS, name);
+        add_shards(s, round);
+    }
     struct core_hash residual;
     if (s->updates && run_residual_root(name, kind, &residual) && spoken_of(s, &residual, true))
         add(s, &residual, RECORD_RESIDUAL, name);
@@ -103,7 +117,11 @@ enum core_err record_here_find(struct record_here *h, const struct record *r, bo
     if (!h->no_stored && shared_store_has(h->store, &spec->dataset)) add(&s, &spec->dataset, RECORD_STORED, "");
     if (!h->no_stored && spec->has_base && shared_store_has(h->store, &spec->base))
         add(&s, &spec->base, RECORD_STORED, "");
+    uint8_t *list = spec_shards(spec)->count ? run_text_read_list(h->store, &spec->dataset, &s.list.size) : NULL;
+    s.list.data = list;
+    if (!list || !run_spec_fits_list(spec, s.list)) s.list.size = 0;
     run_files_each(h->home, &h->run, look_at, &s);
+    free(list);
     return s.err;
 }
 

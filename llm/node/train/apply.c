@@ -126,7 +126,7 @@ static enum core_err apply(struct apply_job *j, struct compute *compute)
     if (!j->from)
         err = snapshot_load(&j->parts->rt->home, &w->top.run, j->from_name, spec_model(&j->spec), false, &j->from);
     // A whole model's state is changed in place: no other job has this copy.
-    if (!err && run_spec_whole(&j->spec) && !j->from->has_inner &&
+    if (!err && run_spec_is_large(&j->spec) && !j->from->has_inner &&
         !j->from->momentum == !(j->spec.hyper.outer_momentum > 0)) {
         j->to = j->from;
         j->from = NULL;
@@ -256,7 +256,7 @@ void work_apply_start(struct work_parts *p, struct local_run *run, const struct 
         else
             j->sums[key.shard] = blob_hold(blob);
     }
-    const bool whole = run_spec_whole(&run->spec);  // its momentum is only in the file
+    const bool whole = run_spec_is_large(&run->spec);  // its momentum is only in the file
     struct snapshot *from = whole ? NULL : runs_snapshot(run, w->round, &w->params_hash);
     if (from)
         j->from = snapshot_hold(from);

@@ -3,6 +3,7 @@
 #include "llm/node/models/script_export.h"
 #include "node/driver.h"
 #include "llm/node/models/runs.h"
+#include "llm/node/train/shard_fetch.h"
 #include "llm/node/train/work.h"
 #include "node/net/network.h"
 #include "node/protocol.h"
@@ -136,6 +137,7 @@ static enum core_err message(void *own, const struct core_id *from, const struct
 
 static void second(void *own)
 {
+    shard_fetch_sweep(parts_of(own));
     program_channels_second(parts_of(own));
     progress_questions_second(&((struct training *)own)->asks);
     lesson_tests_second(&((struct training *)own)->tests);
@@ -143,6 +145,7 @@ static void second(void *own)
 
 static void close(void *own)
 {
+    free(runs_of(own)->shards);
     progress_questions_close(&((struct training *)own)->asks);
     lesson_tests_close(&((struct training *)own)->tests);
 }

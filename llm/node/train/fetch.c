@@ -12,6 +12,7 @@
 #include "llm/model/outer.h"
 #include "llm/node/models/base_models.h"
 #include "node/compute/devices.h"
+#include "llm/node/train/shard_fetch.h"
 #include "llm/node/train/train_data.h"
 #include "node/home/self.h"
 #include "node/protocol.h"
@@ -91,13 +92,12 @@ static enum core_err make_params(struct fetch_job *j)
     if (err) return err;
     struct snapshot *s = j->state;
     char why[CONFIG_WHY_SIZE];
-    const struct core_hash *whole = run_spec_whole(&j->spec) ? &j->spec.base : NULL;
     if (j->fetched)
         err = shared_store_vector(j->parts->store, &j->work.object, spec_model(&j->spec), s->params);
     else if (j->source_name[0])
         err = copy_source(j, s->params);
     else  // a missing model is fetched with the text, and then this is called again
-        err = base_first_params(j->parts->bases, whole, spec_model(&j->spec), j->spec.seed, s->params, why);
+        err = base_first_params(j->parts->bases, &j->spec, s->params, why);
     if (!err && j->work.round > 0 && s->momentum)
         err = shared_store_vector(j->parts->store, &j->work.outer, spec_model(&j->spec), s->momentum);
     if (err) return err;
@@ -142,7 +142,9 @@ static enum core_err load_dataset(struct fetch_job *j)
     pthread_mutex_unlock(&p->store->mutex);
     if (!err) err = shared_store_sync(p->store);
     if (err) return err;
-    return own ? load_own(j) : run_text_open(p->store, &j->work.object, spec_model(&j->spec), &j->text);
+    err = own ? load_own(j) : run_text_open(p->store, &j->spec, &j->text);
+    if (!err) shard_fetch_clear(p->store, j->text.data.list);
+    return err;
 }
 
 static void fetch_run(struct worker_job *job, struct worker *w)

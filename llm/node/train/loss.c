@@ -49,7 +49,7 @@ static enum core_err measure(struct loss_job *j, struct compute *compute)
                                         .first = w->first,
                                         .stride = w->stride,
                                         .most = w->most,
-                                        .answer = j->spec.has_base ? learning_summary_add : NULL,
+                                        .answer = run_spec_pretrained(&j->spec) ? learning_summary_add : NULL,
                                         .to = &j->now},
                                .most_ms = w->most_ms,
                                .cancelled = &j->device_job.job.cancelled};

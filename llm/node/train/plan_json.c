@@ -1,5 +1,7 @@
 #include "llm/node/train/plan_json.h"
 
+#include <sys/param.h>
+
 #include "core/json_values.h"
 #include "runs/peer.h"
 #include "runs/train/line.h"
@@ -13,7 +15,7 @@
 
 static uint64_t memory_of(const struct run_spec *spec)
 {
-    if (run_spec_whole(spec)) return work_whole_memory(spec_model(spec), spec_profile(spec));
+    if (run_spec_is_large(spec)) return work_whole_memory(spec_model(spec), spec_profile(spec));
     return trainer_memory(spec_model(spec), spec_profile(spec)) +
            subspace_memory(spec_model(spec), spec_retention(spec)->directions) + 6 * spec->elements * sizeof(float);
 }
@@ -42,19 +44,21 @@ json_t *plan_json(const struct local_run *run)
     const struct run_spec *spec = &run->spec;
     const struct dataset *data = &run->text.data;
     const uint32_t token = data_token_size(spec_model(spec));
+    const uint64_t size = spec_shards(spec)->count ? spec_shards(spec)->bytes : data->train_size;
+    const uint64_t held = MIN(data->held_out_size, spec_shards(spec)->count ? DATA_SHARDS_HELD_OUT : UINT64_MAX);
     const bool lies = spec->fault_model == LEDGER_BYZANTINE;
     return json_pack(
         "{s:{s:o, s:o, s:o, s:s, s:I, s:I, s:s, s:I, s:I, s:i, s:i, s:i, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:i, s:o, "
         "s:b, s:b}}",
-        "plan", "run", json_hash(&run->id), "data", spec->own_text[0] ? json_null() : json_hash(&spec->dataset),
+        "plan", "run", hash_is_zero(&run->id) ? json_null() : json_hash(&run->id), "data", hash_is_zero(&spec->dataset) ? json_null() : json_hash(&spec->dataset),
         "private", spec->own_text[0] ? json_string(spec->own_text) : json_null(), "data_name", run->data_name, "bytes",
-        (json_int_t)data->train_size, "held_out_bytes", (json_int_t)data->held_out_size, "model",
+        (json_int_t)size, "held_out_bytes", (json_int_t)held, "model",
         spec_model(spec)->name, "parameters", (json_int_t)tensors_parameters(spec_model(spec)), "memory_bytes",
         (json_int_t)memory_of(spec), "rounds", (int)spec->rounds, "inner_steps", (int)spec->hyper.inner_steps, "peers",
         (int)spec->member_count, "baselines", baselines_json(run), "left_out", json_null(), "older", json_null(),
         "time_s", spec->time_ms ? json_number((double)spec->time_ms / 1000) : json_null(), "base",
-        spec->has_base ? json_hash(&spec->base) : json_null(), "tokens", (json_int_t)(data->train_size / token),
-        "held_out_tokens", (json_int_t)(data->held_out_size / token), "may_lie",
+        spec->has_base ? json_hash(&spec->base) : json_null(), "tokens", (json_int_t)(size / token),
+        "held_out_tokens", (json_int_t)(held / token), "may_lie",
         (int)ledger_liars(spec->fault_model, spec->member_count), "sent_bytes",
         lies ? json_integer((json_int_t)line_sent(spec, spec->member_count)) : json_null(), "adapter",
         spec_model(spec)->adapter.rank > 0, "retention", spec_retention(spec)->general > 0);

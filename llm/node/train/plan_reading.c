@@ -1,6 +1,7 @@
 #include "llm/node/train/plan_reading.h"
 
 #include "core/json_values.h"
+#include "llm/record/run_plan.h"
 #include "llm/jobs/train/model_spec.h"
 #include "llm/node/train/train_data.h"
 
@@ -18,12 +19,15 @@ void plan_reading_add(json_t *fields, const struct train_plan *plan, const struc
                       const struct dataset *data, uint64_t lesson_tokens, double expected_s)
 {
     const double context = spec_model(spec)->context, readers = spec->own_text[0] ? 1 : spec->member_count;
-    const double once = lesson_tokens ? (double)lesson_tokens : (double)data_windows(data, spec_model(spec)) * context;
+    const uint64_t known = spec_shards(spec)->count ? spec_shards(spec)->bytes / data_token_size(spec_model(spec)) : lesson_tokens;
+    const double once = known ? (double)known : (double)data_windows(data, spec_model(spec)) * context;
     double read = (double)spec->rounds * spec->hyper.inner_steps * (double)run_spec_weight(spec) * readers;
     if (spec_retention(spec)->general) read -= read / spec_retention(spec)->period;
     if (spec->epochs.count) read = once * spec->epochs.count;
     json_object_set_new(fields, "epochs", spec->epochs.count ? json_integer(spec->epochs.count) : json_null());
     json_object_set_new(fields, "profile", json_string(hip_profile_name(spec_profile(spec))));
+    json_object_set_new(fields, "blank", json_boolean(model_spec_of(spec)->is_blank));
+    run_plan_add_data(fields, spec);
     json_object_set_new(fields, "packed", json_boolean(data_packed(data, spec_model(spec))));
     json_object_set_new(fields, "read_tokens", json_integer((json_int_t)read));
     json_object_set_new(fields, "read_share", json_number(read / once));

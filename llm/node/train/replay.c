@@ -16,6 +16,7 @@
 #include "node/store/transfers.h"
 #include "llm/node/models/inner_steps.h"
 #include "llm/node/train/residual_fetch.h"
+#include "llm/node/train/shard_fetch.h"
 #include "mesh/store/object.h"
 #include "llm/node/models/model_kernels.h"
 #include "llm/node/models/tensor_files.h"
@@ -29,6 +30,8 @@ struct replay {
     bool computing;  // on a device: `task.run` belongs to the loop, the fields below to the thread
     bool cancelled;
     bool fetched[REPLAY_STAGES];  // fetched into the store, to be removed again
+    struct core_hash data_shards[DATA_SHARDS_WIDTH_MAX];  // the same
+    uint32_t data_shard_count;
     struct core_hash run;
     struct run_spec spec;
     struct run_text text;                          // held while it computes
@@ -113,7 +116,8 @@ static enum core_err take_steps(struct replay *r, struct compute *compute)
     if (!err && r->spec.own_text[0])
         err = find_own_text(r);
     else if (!err && r->text.state != RUN_TEXT_READY)
-        err = run_text_open(r->parts->store, &r->spec.dataset, spec_model(&r->spec), &r->text);
+        err = run_text_open(r->parts->store, &r->spec, &r->text);
+    if (!err) err = run_text_enter_round(r->parts->store, &r->spec, r->task.commit.round, &r->text);
     if (!err && carries) err = inner_state_open(&state, spec_model(&r->spec));
     if (!err) err = load_params(r, params);
     if (!err && carries) err = load_inner(r, &state);
@@ -182,6 +186,7 @@ static void end(struct replay *r, enum replay_trouble trouble, enum core_err err
             event_emit(&p->rt->events, "problem.store", EV_HASH("object", roots[i]));
     }
     pthread_mutex_unlock(&p->store->mutex);
+    for (uint32_t i = 0; i < r->data_shard_count; i++) shard_fetch_remove(p->store, &r->data_shards[i]);
     free(r);
 }
 
@@ -261,7 +266,7 @@ static void fetched(void *context, enum core_err err)
         end(r, REPLAY_NOT_FETCHED, err);
         return;
     }
-    r->stage++;
+    if (r->stage != REPLAY_TEXT || !spec_shards(&r->spec)->count) r->stage++;
     go_on(r);
 }
 
@@ -310,12 +315,33 @@ static bool find_state(struct replay *r)
     return false;
 }
 
+// Gets a shard of the round that the store lacks. False: there is none.
+static bool lacks_data_shard(struct replay *r, struct core_hash *root)
+{
+    const struct data_shards *shards = spec_shards(&r->spec);
+    struct slice list = {0};
+    uint8_t *bytes = shards->count ? run_text_read_list(r->parts->store, &r->spec.dataset, &list.size) : NULL;
+    bool lacks = false;
+    list.data = bytes;
+    for (uint32_t i = 0; bytes && run_spec_fits_list(&r->spec, list) && i < shards->width && !lacks; i++) {
+        *root = run_spec_shard(&r->spec, list, data_shards_first(shards, r->task.commit.round) + i);
+        lacks = !shared_store_has(r->parts->store, root);
+    }
+    free(bytes);
+    return lacks;
+}
+
 static bool find_text(struct replay *r)
 {
     bool here = r->spec.own_text[0] || r->task.run->text.state == RUN_TEXT_READY ||
                 shared_store_has(r->parts->store, &r->spec.dataset);
+    struct core_hash wanted = r->spec.dataset;
+    if (here && r->data_shard_count < DATA_SHARDS_WIDTH_MAX && lacks_data_shard(r, &wanted)) {
+        r->data_shards[r->data_shard_count++] = wanted;
+        here = false;
+    }
     report_progress(r, here ? REPLAY_HERE : REPLAY_FETCHED);
-    if (!here) fetch(r, &r->spec.dataset, NULL);
+    if (!here) fetch(r, &wanted, NULL);
     return here;
 }
 

@@ -18,6 +18,7 @@
 #include "node/store/shared_store.h"
 #include "llm/node/models/inner_steps.h"
 #include "llm/node/train/residual_fetch.h"
+#include "llm/node/train/shard_fetch.h"
 #include "llm/node/train/work.h"
 #include "llm/node/models/model_kernels.h"
 #include "llm/node/models/tensor_files.h"
@@ -33,6 +34,7 @@ struct train_job {
     struct run_inner *inner;  // output; NULL: the run keeps no inner state
     int8_t *update;           // out
     struct update_shards shards;
+    struct shard_fetch data_shards;
     struct residual_fetch residual;  // for an audit
     _Atomic uint64_t began_us;       // begin of the steps; 0: not yet
     _Atomic uint32_t taken;          // number of steps taken; ..
@@ -78,6 +80,7 @@ static enum core_err train(struct train_job *j, struct compute *compute)
         j->from->momentum = NULL;
     }
     if (j->work.carries) err = begin_inner(j);
+    if (!err) err = run_text_enter_round(j->parts->store, &j->spec, j->work.round, &j->text);
     if (err) return err;
     j->update = malloc(j->work.elements);
     if (!j->update) return CORE_ERR_NO_MEMORY;
@@ -212,8 +215,8 @@ static void train_done(struct worker_job *job)
         j->work.attempt = j->result.attempt = run->train_asked.attempt;
     }
     residual_fetch_end(&j->residual);
-    if (run) run->device = j->device_job.device;
-    if (job->err == CORE_ERR_NO_MEMORY && run) compute_why(&j->device_job.device->compute, run->trouble);
+    if (run && j->device_job.device) run->device = j->device_job.device;
+    if (job->err == CORE_ERR_NO_MEMORY && run && j->device_job.device) compute_why(&j->device_job.device->compute, run->trouble);
     if (!job->err && !j->work.audit) job->err = update_shards_put(p, &j->spec, &j->work, &j->shards, &j->result);
     if (!job->err && run && !j->work.audit) {
         char name[RUN_FILE_NAME];
@@ -309,6 +312,19 @@ json_t *work_train_steps_json(const struct local_run *run)
                      "left_s", known ? json_number(left_s > 0 ? left_s : 0) : json_null());
 }
 
+static void submit_with_shards(void *context, enum core_err err)
+{
+    struct train_job *j = context;
+    struct local_run *run = runs_find(j->parts->runs, &j->work.run);
+    if (err) {
+        j->device_job.job.err = err;
+        train_done(&j->device_job.job);
+        return;
+    }
+    if (run && !j->work.audit) shard_fetch_ahead(j->parts, run, j->work.round);
+    devices_submit(j->parts->devices, &j->device_job);
+}
+
 void work_train_start(struct work_parts *p, struct local_run *run, const struct work_train *w)
 {
     check(w->shards <= TREE_SHARD_MAX && w->elements == run->spec.elements);
@@ -339,7 +355,7 @@ void work_train_start(struct work_parts *p, struct local_run *run, const struct 
     }
     struct snapshot *from = runs_snapshot(run, w->round, &w->params_hash);
     if (from && !w->fresh && !from->inner) from = NULL;
-    if (!from && run_spec_whole(&run->spec)) runs_snapshots_release(run);  // there is room for one round's parameters
+    if (!from && run_spec_is_large(&run->spec)) runs_snapshots_release(run);  // there is room for one round's parameters
     if (from)
         j->from = snapshot_hold(from);
     else if (!runs_snapshot_file(p->runs, &run->id, w->round, &w->params_hash, j->from_name)) {
@@ -370,5 +386,5 @@ void work_train_start(struct work_parts *p, struct local_run *run, const struct 
     run->trained = false;
     run->train_asked = *w;
     if (w->audit) residual_fetch_begin(&j->residual, p, &j->spec, &j->work);
-    devices_submit(p->devices, &j->device_job);
+    shard_fetch_start(&j->data_shards, p, run, w->round, submit_with_shards, j);
 }

@@ -14,6 +14,22 @@
 
 enum { PIECE = 1 << 20 };
 
+enum core_err train_file_cut(struct train_file *file, int64_t from, uint64_t most, uint8_t **bytes, size_t *size)
+{
+    struct stat st;
+    if (file->fd < 0 || fstat(file->fd, &st) || !S_ISREG(st.st_mode)) return CORE_ERR_USAGE;
+    if (st.st_nlink || from < 0 || from >= st.st_size) return CORE_ERR_USAGE;
+    if ((uint64_t)(st.st_size - from) > most) return CORE_ERR_TOO_LARGE;
+    *size = (size_t)(st.st_size - from);
+    *bytes = malloc(*size);
+    enum core_err err = *bytes ? file_read_at(file->fd, *bytes, *size, (uint64_t)from) : CORE_ERR_NO_MEMORY;
+    if (!err && ftruncate(file->fd, from)) err = CORE_ERR_IO;
+    if (err || from) return err;
+    close(file->fd);
+    file->fd = -1;
+    return CORE_ERR_OK;
+}
+
 // Copies plain text from a file, or from the upload.
 static enum core_err copy_plain(struct train_data *d, struct train_parts *out)
 {
@@ -107,6 +123,31 @@ static enum core_err find_own(struct train_data *d, const struct run_spec *spec,
     return err;
 }
 
+static enum core_err store_text(struct train_data *d, struct shared_store *store, struct run_spec *spec,
+                                const struct train_parts *parts)
+{
+    const bool is_plain = !d->talks && !data_packed(&d->text.data, spec_model(spec)) && !spec_retention(spec)->general;
+    spec->dataset = (struct core_hash){0};
+    *spec_shards(spec) = (struct data_shards){0};
+    if (d->may_shard && is_plain && parts->sizes[0] >= (uint64_t)DATA_SHARDS_LEAST * DATA_SHARD_BYTES)
+        return train_shards_make(d, store, spec, parts->fd, d->file.held_out_from || d->parts > 1);
+    return d->is_dry ? CORE_ERR_OK : shared_store_put_parts(store, parts->fd, parts->sizes, 2, &spec->dataset);
+}
+
+// A stored dataset may be a list of shards.
+static enum core_err open_stored(struct train_data *d, struct shared_store *store, struct run_spec *spec, char *why)
+{
+    struct slice list = {0};
+    uint8_t *bytes = run_text_read_list(store, &spec->dataset, &list.size);
+    list.data = bytes;
+    *spec_shards(spec) = (struct data_shards){0};
+    const bool is_list = bytes && data_shards_read(list, spec_shards(spec));
+    free(bytes);
+    if (!is_list || d->may_shard) return run_text_open(store, spec, &d->text);
+    (void)snprintf(why, CONFIG_WHY_SIZE, "this data set has shards, which --epochs and --seed alone can't read");
+    return CORE_ERR_UNSUPPORTED;
+}
+
 static enum core_err make_once(struct train_data *d, struct shared_store *store, struct base_models *bases,
                                struct run_spec *spec, char *why)
 {
@@ -119,10 +160,11 @@ static enum core_err make_once(struct train_data *d, struct shared_store *store,
         err = write_parts(d, store, bases, spec, parts, why);
         if (!err) err = run_text_of_file(parts->fd, parts->sizes, spec_model(spec), &d->text);
         if (!err) err = check_text(&d->text, spec, why);
-        if (!err && !own) err = shared_store_put_parts(store, parts->fd, parts->sizes, 2, &spec->dataset);
-        if (!err) err = store_documents(d, store, spec);
+        if (!err && !own) err = store_text(d, store, spec, parts);
+        if (!err && !d->is_dry) err = store_documents(d, store, spec);
         if (err == CORE_ERR_TOO_LARGE)
-            snprintf(why, CONFIG_WHY_SIZE, "data set too large: the tokenized text takes %.1f GB, and the limit is 34",
+            snprintf(why, CONFIG_WHY_SIZE,
+                     "data set too large: it takes %.1f GB, and the limit is 34 with conversations, --epochs or --seed",
                      (double)(parts->sizes[0] + parts->sizes[1]) / 1e9);
         close(parts->fd);
     }
@@ -135,7 +177,7 @@ static enum core_err make(struct train_data *d, struct shared_store *store, stru
                           struct run_spec *spec, char *why)
 {
     const enum core_err err = make_once(d, store, bases, spec, why);
-    if (err != CORE_ERR_TOO_SHORT || d->lesson || !spec->has_base || d->file.fd < 0) return err;
+    if (err != CORE_ERR_TOO_SHORT || d->lesson || !run_spec_pretrained(spec) || d->file.fd < 0) return err;
     run_text_release(&d->text);
     d->lesson = true;
     why[0] = 0;
@@ -156,7 +198,7 @@ enum core_err train_data_make(struct train_data *d, struct shared_store *store, 
     }
     if (d->file.fd >= 0 || d->parts > 0) return make(d, store, bases, spec, why);
     err = train_data_context(bases, spec, why);
-    if (!err) err = run_text_open(store, &spec->dataset, spec_model(spec), &d->text);
+    if (!err) err = open_stored(d, store, spec, why);
     const uint64_t window = err ? 0 : data_packed(&d->text.data, spec_model(spec));
     if (window > 2 && window <= HIP_MAX_CONTEXT + 1 && window != spec_model(spec)->context + 1)
         return make_once(d, store, bases, spec, why);

@@ -27,6 +27,11 @@ struct train_file {
     uint64_t held_out_from;  // offset of the held-out part, in the same format; 0: none was given
 };
 
+// Takes the bytes from an offset on out of an unnamed file, and closes it if nothing is left. The caller frees them in
+// any case. USAGE: it is no such file or offset; TOO_LARGE: they are more than `most`.
+CORE_MUST_USE enum core_err train_file_cut(struct train_file *file, int64_t from, uint64_t most, uint8_t **bytes,
+                                           size_t *size);
+
 struct train_data {
     // Input.
     const struct home *home;
@@ -39,6 +44,8 @@ struct train_data {
     struct corpus_mix mix;          // conversations to mix in; the documents are malloc'd, and taken over
     bool lesson;                    // a short text gets parts of its own kind (llm/model/text/lesson_parts.h)
     bool retains;                   // a lesson with `mix` gets retention (llm/model/retention.h)
+    bool may_shard;                 // a large text becomes shards (llm/model/data_shards.h)
+    bool is_dry;                    // nothing is stored, and the dataset's root stays zero
     const _Atomic bool *cancelled;  // may be NULL
     // Result.
     struct lesson_parts lesson_parts;  // `bytes` 0: it is no lesson
@@ -64,6 +71,12 @@ void train_data_free(struct train_data *d);
 // May the text be a lesson (llm/model/text/lesson_parts.h)? It is the client's `file`, or the one called `name` (may be
 // NULL), if everybody may learn that.
 bool train_data_brief(const struct home *home, const char *name, const struct train_file *file);
+
+// ---- train_shards.c, for train_data.c ----
+// Cuts the file's training part into shards, and replaces `d->text` by the dataset that lists them. The file is
+// unusable afterwards. `has_held_out`: the user has given the held-out part.
+CORE_MUST_USE enum core_err train_shards_make(struct train_data *d, struct shared_store *store, struct run_spec *spec,
+                                              int fd, bool has_held_out);
 
 // ---- train_tokens.c, for train_data.c ----
 

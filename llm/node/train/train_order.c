@@ -2,11 +2,14 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/defaults.h"
 #include "runs/train/wire_limit.h"
 #include "llm/hip/device.h"
+#include "llm/model/files/blank.h"
+#include "llm/node/train/train_public.h"
 #include "node/compute/devices.h"
 #include "llm/node/models/model_choice.h"
 #include "node/control/control_server.h"
@@ -30,17 +33,36 @@ enum { RANK_TOLD = 8, CONTEXT_TOLD = 32 };  // suggested values if memory is sho
 #define USUAL_SHARE    0.7   // part of a device's rate for matrix products that training reaches
 #define BESIDE_STEPS_S 0.2   // time of a round beside its steps
 
+// The base's root follows when it is stored.
+static bool read_blank(struct session *s, const struct train_request *r, struct run_spec *spec)
+{
+    char why[CONFIG_WHY_SIZE] = "";
+    struct writer blank = {0};
+    const enum core_err err = blank_make(r->tokenizer, spec_model(spec), &blank, why);
+    free(blank.data);
+    if (err) {
+        session_fail(s, err, "name another tokenizer in the model file", "the tokenizer can't be used: %s",
+                     why[0] ? why : core_error_text(err));
+        return false;
+    }
+    spec->has_base = model_spec_of(spec)->is_blank = true;
+    return train_adapter_goes_on(s, r, spec);
+}
+
 static bool read_model(struct work_parts *p, struct session *s, const struct train_request *r, struct run_spec *spec,
                        char *why)
 {
     const char *text = r->model_text, *name = r->model;
     if (text) {
-        if (config_parse(text, strlen(text), spec_model(spec), why)) {
+        char tokenizer[CONFIG_LINE_SIZE];
+        if (config_parse(text, strlen(text), spec_model(spec), tokenizer, why)) {
             session_fail(s, CORE_ERR_USAGE, "correct the model file", "%s", why);
             return false;
         }
+        if (tokenizer[0]) return read_blank(s, r, spec);
     } else {
         const struct model_config *preset = config_preset(name ? name : "small");
+        if (preset && preset->family != FAMILY_BYTES) preset = NULL;  // the command sends those with their tokenizer
         const struct model_entry *model = preset ? NULL : models_find(p->models, name);
         struct model_choice other;
         if (model) return train_adapter_read(s, r, model, spec);
@@ -51,7 +73,7 @@ static bool read_model(struct work_parts *p, struct session *s, const struct tra
             return train_adapter_read(s, r, &theirs, spec);
         }
         if (!preset) {
-            session_fail(s, CORE_ERR_USAGE, "give small, baby, a model file, or a model of `mycel model ls`",
+            session_fail(s, CORE_ERR_USAGE, "give small, baby, 135m, 360m, 1b, a model file, or a model of `mycel model ls`",
                          "model '%s' not found", name);
             return false;
         }
@@ -67,7 +89,7 @@ static bool read_model(struct work_parts *p, struct session *s, const struct tra
 // Memory for the trainer and the data beside it: parameters, momentum, two inner states, update and sums.
 static uint64_t memory_of(const struct model_config *model, enum hip_profile profile)
 {
-    if (model->family != FAMILY_BYTES && !model->adapter.rank) return work_whole_memory(model, profile);
+    if (model_is_large(model)) return work_whole_memory(model, profile);
     return trainer_memory(model, profile) + 12 * tensors_elements(model) * sizeof(float);
 }
 
@@ -89,7 +111,7 @@ static void tell_what_fits(const struct run_spec *spec, uint64_t budget, char ou
         if (shorter) snprintf(context, sizeof context, " and a context of %u", c.context);
         snprintf(out, CONFIG_WHY_SIZE, "a batch of %u%s would fit, or run the peers with more --memory", c.batch,
                  context);
-    } else if (run_spec_whole(spec)) {
+    } else if (run_spec_whole(spec) && run_spec_pretrained(spec)) {
         c.adapter = (struct adapter){.rank = RANK_TOLD, .alpha = RANK_TOLD, .targets = PROJECTIONS_ALL};
         if (memory_of(&c, profile) <= budget)
             snprintf(out, CONFIG_WHY_SIZE, "an adapter fits: leave --full out%s",
@@ -194,7 +216,7 @@ static bool read_length(struct work_parts *p, struct session *s, const struct tr
     }
     spec->time_ms = (uint64_t)(time_s * 1000);
     double rounds = time_s > 0 ? rounds_in(p->devices, spec, time_s)
-                               : train_number(r->rounds, spec->has_base ? DEFAULT_TUNING_ROUNDS : DEFAULT_ROUNDS),
+                               : train_number(r->rounds, run_spec_pretrained(spec) ? DEFAULT_TUNING_ROUNDS : DEFAULT_ROUNDS),
            deadline_s = train_number(r->deadline_s, patience_s(spec));
     if (rounds < 1 || rounds > 1e6 || deadline_s < 0 || deadline_s > 86400) {
         session_fail(s, CORE_ERR_USAGE, "give 1 to 1000000 rounds, and a deadline of 0 to 86400 s",
@@ -231,6 +253,23 @@ static bool find_round(struct work_parts *p, const struct local_run *run, const 
     return peer_run_manifest(p->protocol->peer, &run->id, head, m, &cut);
 }
 
+// `spec` has its `from`, `from_round` and `params`.
+static bool inherit(struct session *s, const struct train_request *r, const struct run_spec *parent,
+                    struct run_spec *spec)
+{
+    spec->continues = true;
+    *model_spec_of(spec) = *model_spec_of(parent);
+    spec->dataset = parent->dataset;
+    spec->has_base = parent->has_base;
+    spec->base = parent->base;
+    spec->held_out = parent->held_out;
+    spec->claims = parent->claims;
+    spec->searched = parent->searched;
+    spec->documents = parent->documents;
+    memcpy(spec->own_text, parent->own_text, sizeof spec->own_text);
+    return train_adapter_goes_on(s, r, spec);
+}
+
 static bool read_from(struct work_parts *p, struct session *s, const struct train_request *r, struct run_spec *spec)
 {
     struct core_hash id;
@@ -240,6 +279,10 @@ static bool read_from(struct work_parts *p, struct session *s, const struct trai
     if (r->model || r->model_text) {
         session_fail(s, CORE_ERR_USAGE, "leave --model out", "a run that continues another one has the same model");
         return false;
+    }
+    if (charter_is_public(&p->self->charter)) {
+        const struct run_spec *parent = train_public_parent(p, s, r, spec);
+        return parent && inherit(s, r, parent, spec);
     }
     if (!run_named(p->runs, s, r->from, &id) || !run_read(p->runs, s, &id, &run, &status) || !run_has_model(s, run))
         return false;
@@ -254,21 +297,10 @@ static bool read_from(struct work_parts *p, struct session *s, const struct trai
         return false;
     }
     if (!wrong_work_check(p->runs, s, run, m.round, "--allow-wrong-work")) return false;
-    spec->continues = true;
     spec->from = id;
     spec->from_round = m.round;
     spec->params = m.params;
-    *spec_model(spec) = *spec_model(&run->spec);
-    spec->dataset = run->spec.dataset;
-    spec->has_base = run->spec.has_base;
-    spec->base = run->spec.base;
-    spec->held_out = run->spec.held_out;
-    *spec_retention(spec) = *spec_retention(&run->spec);
-    spec->claims = run->spec.claims;
-    spec->searched = run->spec.searched;
-    spec->documents = run->spec.documents;
-    memcpy(spec->own_text, run->spec.own_text, sizeof spec->own_text);
-    return train_adapter_goes_on(s, r, spec);
+    return inherit(s, r, &run->spec, spec);
 }
 
 // ---- reading the order ----
@@ -320,7 +352,10 @@ static bool read_profile(struct session *s, const struct train_request *r, struc
         return false;
     }
     spec->kernel_spec = hip_spec_hash(profile);
-    return true;
+    if (!r->optimizer || strcmp(r->optimizer, "adamw") == 0 || train_plan_has_muon(r, spec)) return true;
+    session_fail(s, CORE_ERR_USAGE, "give adamw, or leave --optimizer out", "%s",
+                 strcmp(r->optimizer, "muon") ? "unknown optimizer" : "Muon trains only new models, in repro-int8");
+    return false;
 }
 
 bool train_order_read(struct work_parts *p, struct session *s, const struct train_request *r, bool brief,
@@ -344,7 +379,9 @@ bool train_order_read(struct work_parts *p, struct session *s, const struct trai
         session_fail(s, CORE_ERR_USAGE, "give a whole number below 2^63", "invalid seed");
         return false;
     }
-    spec->seed = r->seed;
+    // Rounds count from 0 again, so the same seed would draw the parent's windows again.
+    struct reader parent = reader_over(spec->from.bytes, sizeof spec->from.bytes);
+    spec->seed = r->seed_given || run_spec_pretrained(spec) ? r->seed : r->seed ^ read_u64(&parent) >> 1;
     return true;
 }
 

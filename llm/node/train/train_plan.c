@@ -1,6 +1,7 @@
 #include "llm/node/train/train_plan.h"
 
 #include <math.h>
+#include <string.h>
 
 #include "core/defaults.h"
 #include "llm/hip/device.h"
@@ -28,9 +29,16 @@ static bool outer_given(const struct train_request *r)
     return train_given(r->outer_rate) || train_given(r->outer_momentum);
 }
 
+bool train_plan_has_muon(const struct train_request *r, const struct run_spec *spec)
+{
+    if (run_spec_pretrained(spec) || spec_profile(spec) != HIP_PROFILE_REPRO_INT8) return false;
+    return r->optimizer ? strcmp(r->optimizer, "muon") == 0 : !r->old_method;
+}
+
 struct hyper_parameters train_plan_hyper(const struct train_request *r, const struct run_spec *spec, bool brief)
 {
-    if (!spec->has_base) return hyper_defaults();
+    if (train_plan_has_muon(r, spec)) return hyper_of_muon(spec_model(spec));
+    if (!run_spec_pretrained(spec)) return hyper_defaults();
     struct hyper_parameters h = hyper_of_adapter();
     h.inner_steps = DEFAULT_TUNING_STEPS;
     if (run_spec_whole(spec)) {
@@ -110,7 +118,7 @@ static void plan_rounds(const struct planning *p, struct budget most)
     spec->hyper.carry_state = false;
     spec->hyper.residual_decay = 0;
     // The mesh's own momentum, which all members have, replaces the effect of inner moments.
-    if (!outer_given(r)) hyper_outer_carries(&spec->hyper);
+    if (!outer_given(r) && !train_plan_has_muon(r, spec)) hyper_outer_carries(&spec->hyper);
     if (!outer_given(r) && spec->epochs.count) plan_epochs_outer(spec);
     spec->ramp = schedule_ramp_steps(spec->hyper.inner_steps);
     // The held-out loss is measured as often as a tenth of the time allows.
@@ -119,7 +127,7 @@ static void plan_rounds(const struct planning *p, struct budget most)
     spec->val_every = train_count(r->val_every, looks.every);
     // If most tokens of a text don't count for training, as with letters and their answers, most windows would have
     // nothing to train on.
-    spec->by_learned = spec->has_base;
+    spec->by_learned = run_spec_pretrained(spec);
     // Batch sizes by speed pay off only for pretrained models. Passes with more windows than a batch must end at chunks
     // of the numerics, which other context lengths reach only with many windows.
     const uint32_t context = spec_model(spec)->context, windows = PACE_TIMES * spec_model(spec)->batch;
@@ -138,8 +146,8 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
     const struct budget most = most_measures(spec);
     const bool own_length = !train_given(r->rounds) && !train_given(r->for_s) && !spec->epochs.count;
     // Each member makes the tokens of its private text again whenever it needs them, always by the same rule.
-    const bool lesson = !r->old_method && !spec->own_text[0];
-    const bool general = !spec->own_text[0] && spec->has_base && has_file && !r->no_general;
+    const bool lesson = !r->old_method && !spec->own_text[0] && !model_spec_of(spec)->is_blank;
+    const bool general = !spec->own_text[0] && run_spec_pretrained(spec) && has_file && !r->no_general;
     const uint32_t windows = train_count(r->val_windows, 0);
     *plan = (struct train_plan){.lesson = lesson,
                                 .retains = lesson_retention_possible(spec) && !spec->epochs.count,
@@ -147,14 +155,15 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
                                 .asks = json_array_size(r->ask) > 0,
                                 .own_measures = !train_given(r->val_every),
                                 .windows = windows < RUN_VAL_WINDOWS ? windows : RUN_VAL_WINDOWS,
-                                .packs = spec->has_base && (!r->old_method || spec->epochs.count),
+                                .may_shard = !r->old_method && !spec->epochs.count,
+ .packs = run_spec_pretrained(spec) && (!r->old_method || spec->epochs.count),
                                 .own_length = own_length,
                                 .ends_early = own_length && !r->seed_given,
                                 .given = {.rate = train_given(r->inner_rate), .outer = outer_given(r)}};
     if (r->seed_given) plan->seed_off = SEED_OFF_TIMING | (general && !lesson ? SEED_OFF_GENERAL : 0);
     if (r->old_fields) plan->seed_off |= SEED_OFF_FIELDS;
-    if (spec->has_base && !plan->packs) plan->seed_off |= SEED_OFF_PACKING;
-    if (r->old_method && spec->has_base && !spec->own_text[0]) plan->seed_off |= SEED_OFF_LESSON;
+    if (run_spec_pretrained(spec) && !plan->packs) plan->seed_off |= SEED_OFF_PACKING;
+    if (r->old_method && run_spec_pretrained(spec) && !spec->own_text[0]) plan->seed_off |= SEED_OFF_LESSON;
     if (spec->epochs.count && spec->own_text[0])
         return no_plan(&p, CORE_ERR_USAGE,
                        "--epochs needs one text that the members share, and private texts differ in length",
@@ -193,6 +202,12 @@ enum core_err train_plan_fit(struct train_plan *plan, const struct train_data *t
     if (!text->brief || text->lesson_parts.bytes) plan->seed_off &= ~(uint32_t)SEED_OFF_LESSON;
     if (!text->talks || text->brief) plan->seed_off &= ~(uint32_t)SEED_OFF_PACKING;
     lesson_retention_settle(spec, data, plan->given, budget);
+    if (spec_shards(spec)->count) {
+        const uint64_t readers = plan->readers ? plan->readers : spec->member_count;
+        spec->by_learned = false;
+        data_shards_plan(spec_shards(spec), readers * spec->hyper.inner_steps * run_spec_weight(spec) *
+                                                data_token_size(spec_model(spec)));
+    }
     if (spec->epochs.count) return fit_epochs(plan, data_windows(data, spec_model(spec)), spec);
     if (!plan->own_length || !text->lesson_parts.bytes) return CORE_ERR_OK;
     const struct lesson_size size = {.tokens = text->epoch_tokens,

@@ -4,8 +4,8 @@
 //
 // A user who sets a seed expects the same parameters as from every release. So a seed rules out whatever depends on the
 // machines' speed (audits, batch sizes by speed, fewer steps, an early end). Unless the user asks to keep the defaults,
-// it also rules out the methods of later releases: lessons (their steps, rate and tokens), general answers, packed rows
-// and the profiles lesson-q8 and repro-int8.
+// it also rules out the methods of later releases: lessons (their steps, rate and tokens), general answers, packed rows,
+// Muon, shards, and the profiles lesson-q8 and repro-int8.
 #ifndef LLM_NODE_TRAIN_TRAIN_PLAN_H
 #define LLM_NODE_TRAIN_TRAIN_PLAN_H
 
@@ -39,6 +39,8 @@ struct train_plan {
     bool own_measures;  // the user hasn't said how often the held-out loss is measured
     uint32_t windows;   // held-out windows that the user asks for; 0: as many as the time allows
     bool packs;         // conversations are packed (llm/model/text/row_packer.h), except in a lesson without epochs
+    bool may_shard;     // a large text becomes shards (llm/model/data_shards.h)
+    uint32_t readers;   // of a round's text; 0: the members
     uint32_t seed_off;  // set of enum seed_off
     bool follows_line;  // its rounds' steps follow the members' bandwidth (runs/train/line.h)
     struct lesson_given given;
@@ -46,6 +48,8 @@ struct train_plan {
     const char *why, *remedy;
 };
 
+// `spec` has its model and its profile.
+bool train_plan_has_muon(const struct train_request *r, const struct run_spec *spec);
 // Defaults for the model in `spec`. `brief`: the text is short, and is learned in fewer, larger rounds.
 struct hyper_parameters train_plan_hyper(const struct train_request *r, const struct run_spec *spec, bool brief);
 // The default for the model in `spec`.

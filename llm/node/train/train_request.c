@@ -27,6 +27,8 @@ struct train_request train_request_of(const json_t *json)
     return (struct train_request){
         .name = text_in(json, "name"),
         .profile = text_in(json, "profile"),
+        .optimizer = text_in(json, "optimizer"),
+        .dry_run = flag_in(json, "dry_run"),
         .model = text_in(json, "model"),
         .model_text = text_in(json, "model_text"),
         .from = text_in(json, "from"),

@@ -4,10 +4,15 @@
 #define LLM_NODE_TRAIN_TRAIN_REQUEST_H
 
 #include <jansson.h>
+
+#include "core/bytes.h"
 #include <stdbool.h>
 #include <stdint.h>
 
 struct train_request {
+    const char *optimizer;
+    bool dry_run;
+    struct slice tokenizer;  // of a new model, as a GGUF file; the verb sets it
     const char *name, *profile;
     bool detach, propose;
     // ---- the model ----

@@ -12,24 +12,12 @@
 #include "llm/node/train/train_data.h"
 
 // Only an unnamed file is cut, which is nobody's original.
-static enum core_err cut_rows(int fd, json_int_t from, struct train_test *out)
-{
-    struct stat st;
-    if (fd < 0 || fstat(fd, &st) || !S_ISREG(st.st_mode) || st.st_nlink || from < 0 || from >= st.st_size)
-        return CORE_ERR_USAGE;
-    if (st.st_size - from > RUN_TEST_BYTES_MOST) return CORE_ERR_TOO_LARGE;
-    out->size = (size_t)(st.st_size - from);
-    out->rows = malloc(out->size);
-    const enum core_err err = out->rows ? file_read_at(fd, out->rows, out->size, (uint64_t)from) : CORE_ERR_NO_MEMORY;
-    return err ? err : ftruncate(fd, from) ? CORE_ERR_IO : CORE_ERR_OK;
-}
-
 bool train_test_take(struct session *s, struct train_file *file, struct train_test *out)
 {
     const json_t *given = json_object_get(s->request, "test_from");
     if (!given) return true;
     const json_int_t from = json_is_integer(given) ? json_integer_value(given) : -1;
-    const enum core_err err = cut_rows(file->fd, from, out);
+    const enum core_err err = train_file_cut(file, from, RUN_TEST_BYTES_MOST, &out->rows, &out->size);
     out->count = err ? 0 : (json_int_t)test_rows_count((struct slice){out->rows, out->size});
     out->in_data = RUN_TEST_UNKNOWN;
     if (err == CORE_ERR_TOO_LARGE)
@@ -41,10 +29,6 @@ bool train_test_take(struct session *s, struct train_file *file, struct train_te
     else if (!out->count)
         session_fail(s, CORE_ERR_USAGE, "`mycel data show FILE` shows how it is read",
                      "the test file has no questions with answers");
-    if (out->count && !from) {
-        close(file->fd);
-        file->fd = -1;
-    }
     return out->count > 0;
 }
 
@@ -67,7 +51,7 @@ void train_test_begin(const struct train_test *t, const struct home *home, struc
     const struct run_spec *spec = &run->spec;
     if (!t->rows) return;
     // A new model has random weights, which answer nothing.
-    run->test = (struct run_test){.stage = spec->has_base || spec->continues ? RUN_TEST_BEFORE : RUN_TEST_AFTER,
+    run->test = (struct run_test){.stage = run_spec_pretrained(spec) || spec->continues ? RUN_TEST_BEFORE : RUN_TEST_AFTER,
                                   .at_home = spec->own_text[0],
                                   .rows = t->count,
                                   .in_data = t->in_data,

@@ -14,7 +14,10 @@
 #include "core/json_values.h"
 #include "runs/train/line.h"
 #include "runs/train/update/compress.h"
+#include "llm/model/files/blank.h"
 #include "llm/model/outer.h"
+#include "llm/node/models/run_objects.h"
+#include "mesh/store/object.h"
 #include "llm/model/text/documents.h"
 #include "llm/node/models/base_models.h"
 #include "node/clock.h"
@@ -59,7 +62,8 @@ struct train_state {
     size_t size[2], capacity[2];
     uint32_t parts;
     struct train_file file;   // sent with the request
-    struct train_test test;   // the end of that file
+    struct train_test test;   // the end of that file, ..
+    uint8_t *tokenizer;       // .. before a new model's tokenizer, of which `request` has a view
     _Atomic bool *preparing;  // setting it ends the preparation; NULL: none is running
     // While inputs are being fetched, or the model is asked for what it knows.
     struct prepare_job *waiting;
@@ -78,6 +82,7 @@ static void train_closed(struct session *s)
     free(t->bytes[0]);
     free(t->bytes[1]);
     free(t->test.rows);
+    free(t->tokenizer);
     if (t->file.fd >= 0) close(t->file.fd);
     free(t);
 }
@@ -97,6 +102,7 @@ struct prepare_job {
     struct train_plan plan;
     uint64_t memory_bytes;  // this peer's budget
     const struct general_language *language;
+    struct writer blank;    // the file of a new model of tokens
     json_t *general;  // answers to general questions; NULL: it wasn't asked
     size_t mixed;     // number of them that are mixed in
 };
@@ -106,6 +112,7 @@ static void prepare_free(struct prepare_job *j)
     train_data_free(&j->data);
     json_decref(j->general);
     free(j->test.rows);
+    free(j->blank.data);
     free(j);
 }
 
@@ -121,11 +128,22 @@ static void drop_waiting(struct train_state *t)
     t->asked = NULL;
 }
 
+static enum core_err store_blank(struct prepare_job *j)
+{
+    struct shared_store *s = j->work->store;
+    pthread_mutex_lock(&s->mutex);
+    enum core_err err = object_put(s->store, &(struct slice){j->blank.data, j->blank.size}, 1, &j->spec.base);
+    if (!err) err = object_pin(s->store, &j->spec.base);
+    pthread_mutex_unlock(&s->mutex);
+    return err;
+}
+
 static void prepare_run(struct worker_job *job, struct worker *w)
 {
     (void)w;
     struct prepare_job *j = (struct prepare_job *)job;
-    job->err = train_data_make(&j->data, j->work->store, j->work->bases, &j->spec, j->why);
+    if (j->blank.size) job->err = store_blank(j);
+    if (!job->err) job->err = train_data_make(&j->data, j->work->store, j->work->bases, &j->spec, j->why);
     if (job->err) return;
     train_test_compare(&j->test, &j->data.file);
     struct run_spec *spec = &j->spec;
@@ -137,14 +155,14 @@ static void prepare_run(struct worker_job *job, struct worker *w)
     spec->elements = tensors_elements(spec_model(spec));
     if (j->plan.follows_line) line_plan(spec);
     spec->tensors = tensors_count(spec_model(spec));
+    if (j->data.is_dry) return;
     float *params = calloc(spec->elements, sizeof *params);
     if (!params) {
         job->err = CORE_ERR_NO_MEMORY;
         return;
     }
     if (!spec->continues) {
-        const struct core_hash *whole = run_spec_whole(spec) ? &spec->base : NULL;
-        job->err = base_first_params(j->work->bases, whole, spec_model(spec), spec->seed, params, j->why);
+        job->err = base_first_params(j->work->bases, spec, params, j->why);
         spec->params = tensors_hash(spec_model(spec), params, NULL);
         memset(params, 0, spec->elements * sizeof *params);
     }
@@ -201,19 +219,8 @@ static enum core_err start(struct work_parts *p, struct prepare_job *j, struct l
     return (*run)->has_spec ? CORE_ERR_OK : p->rt->disk.full ? CORE_ERR_NO_SPACE : CORE_ERR_FAILED;
 }
 
-static void answer_started(struct work_parts *p, struct session *s, struct local_run *run, const struct prepare_job *j)
+static json_t *whole_plan_json(const struct work_parts *p, const struct local_run *run, const struct prepare_job *j)
 {
-    struct follower *f = s->state;
-    f->run = run;
-    run->users++;
-    const struct train_state *t = s->state;
-    progress_questions_begin(t->asks, run, t->request.ask);
-    // A private text's questions would stand in the run's folder.
-    if (run->spec.has_base && !run->spec.own_text[0])
-        lesson_tests_begin(t->tests, run,
-                           lesson_tests_of(&j->data.lesson_parts, t->request.tests, j->general, j->language),
-                           j->plan.ends_early);
-    train_test_begin(&j->test, &p->rt->home, run);
     json_t *plan = plan_json(run);
     json_t *fields = json_object_get(plan, "plan");
     const double expected_s = train_order_expected_s(p->devices, &run->spec);
@@ -226,7 +233,35 @@ static void answer_started(struct work_parts *p, struct session *s, struct local
     json_object_set_new(fields, "expected_s", json_number(expected_s));
     plan_reading_add(fields, &j->plan, &run->spec, &run->text.data, j->data.epoch_tokens, expected_s);
     plan_reading_add_rows(fields, &j->data);
-    session_send(s, plan);
+    return plan;
+}
+
+static enum core_err answer_plan(const struct work_parts *p, struct session *s, const struct prepare_job *j)
+{
+    struct local_run *unstarted = calloc(1, sizeof *unstarted);
+    if (!unstarted) return CORE_ERR_NO_MEMORY;
+    unstarted->spec = j->spec;
+    unstarted->text = j->data.text;
+    memcpy(unstarted->data_name, j->data_name, sizeof j->data_name);
+    session_end(s, 0, whole_plan_json(p, unstarted, j));
+    free(unstarted);
+    return CORE_ERR_OK;
+}
+
+static void answer_started(struct work_parts *p, struct session *s, struct local_run *run, const struct prepare_job *j)
+{
+    struct follower *f = s->state;
+    f->run = run;
+    run->users++;
+    const struct train_state *t = s->state;
+    progress_questions_begin(t->asks, run, t->request.ask);
+    // A private text's questions would stand in the run's folder.
+    if (run_spec_pretrained(&run->spec) && !run->spec.own_text[0])
+        lesson_tests_begin(t->tests, run,
+                           lesson_tests_of(&j->data.lesson_parts, t->request.tests, j->general, j->language),
+                           j->plan.ends_early);
+    train_test_begin(&j->test, &p->rt->home, run);
+    session_send(s, whole_plan_json(p, run, j));
     if (t->request.detach) {
         session_end(s, 0, json_pack("{s:o}", "run", json_hash(&run->id)));
         return;
@@ -249,6 +284,7 @@ static enum core_err propose(struct work_parts *p, struct prepare_job *j, struct
     if (err) return err;
     if (charter_is_public(&p->self->charter))
         return train_public_propose(p, s, &((const struct train_state *)s->state)->request, spec, j->why);
+    if (j->data.is_dry) return answer_plan(p, s, j);
     spec->created_ms = peer_job_time(p->protocol->peer, &train_kind, node_wall_ms());
     err = CORE_ERR_TOO_LARGE;
     // A statement has limited room: members that aren't listed ask to take part when the run begins.
@@ -265,6 +301,15 @@ static enum core_err propose(struct work_parts *p, struct prepare_job *j, struct
     return err;
 }
 
+// Another request that is being prepared may have stored the same, and so may an open proposal, whose run then fetches
+// the tokenizer from a steward that has voted, or fails at the vote.
+static void release_unused(struct prepare_job *j)
+{
+    if (j->work->runs->preparing) return;
+    if (j->blank.size) (void)run_objects_release(j->work->runs, &j->spec.base);
+    if (spec_shards(&j->spec)->count && !j->inputs.data_set) (void)run_objects_release(j->work->runs, &j->spec.dataset);
+}
+
 static void prepare_done(struct worker_job *job)
 {
     struct prepare_job *j = (struct prepare_job *)job;
@@ -275,7 +320,7 @@ static void prepare_done(struct worker_job *job)
     if (s) ((struct train_state *)s->state)->preparing = NULL;
     const bool text_too_large = job->err == CORE_ERR_TOO_LARGE;
     const bool prepared = s && !job->err;  // if the client is gone, nothing was promised yet
-    const bool proposes = s && ((struct train_state *)s->state)->request.propose;
+    const bool proposes = s && (((struct train_state *)s->state)->request.propose || j->data.is_dry);
     char cause[JOB_LIMITS_TEXT];
     if (prepared) job->err = proposes ? propose(p, j, s) : start(p, j, &run);
     if (prepared && !proposes && job->err == CORE_ERR_LIMIT)
@@ -297,6 +342,7 @@ static void prepare_done(struct worker_job *job)
         answer_started(p, s, run, j);
     }
     if (!run || job->err) run_inputs_drop(&j->inputs);
+    if (!prepared || job->err || j->data.is_dry) release_unused(j);
     prepare_free(j);
 }
 
@@ -349,8 +395,8 @@ static void choose_search(struct work_parts *p, const struct train_request *r, s
         spec->documents = (struct core_hash){0};
         return;
     }
-    spec->searched |= spec->has_base && spec->own_text[0];
-    if (spec->has_base) j->data.files = files_of(r, &j->data.file);
+    spec->searched |= run_spec_pretrained(spec) && spec->own_text[0];
+    if (run_spec_pretrained(spec)) j->data.files = files_of(r, &j->data.file);
     // A data set has only tokens; a run that learned from it may name its documents.
     for (uint32_t i = 0; i < p->runs->count && !spec->searched && !hash_is_zero(&spec->dataset); i++) {
         const struct run_spec *other = &p->runs->items[i]->spec;
@@ -471,7 +517,13 @@ static void submit(struct work_parts *p, struct session *s)
     }
     const bool is_planned = train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), &j->spec) &&
                             find_text(p, s, t, &j->spec) && train_order_plan(s, r, t->file.fd >= 0, &j->spec, &j->plan);
-    if (!is_planned || (charter_is_public(&p->self->charter) && !train_public_plan(s, r, &j->spec, &j->plan))) {
+    if (!is_planned || (charter_is_public(&p->self->charter) && !train_public_plan(p, s, r, &j->spec, &j->plan))) {
+        free(j);
+        return;
+    }
+    if (r->tokenizer.size && blank_make(r->tokenizer, spec_model(&j->spec), &j->blank, j->why)) {
+        session_fail(s, CORE_ERR_NO_MEMORY, "free some memory", "the run cannot start");
+        free(j->blank.data);
         free(j);
         return;
     }
@@ -485,6 +537,9 @@ static void submit(struct work_parts *p, struct session *s)
     j->data.file = t->file;
     j->data.lesson = j->plan.lesson;
     j->data.retains = j->plan.retains;
+    j->data.may_shard = j->plan.may_shard;
+    j->data.is_dry = r->dry_run;
+    j->plan.asks_general &= !r->dry_run;
     j->spec.packed = j->plan.packs;
     t->file.fd = -1;
     j->test = t->test;
@@ -536,6 +591,18 @@ static bool train_stream(struct session *s, uint32_t part, const void *data, siz
     return true;
 }
 
+static bool take_tokenizer(struct session *s, struct train_state *t)
+{
+    enum { TOKENIZER_MOST = 64 << 20 };
+    const json_t *from = json_object_get(s->request, "tokenizer_from");
+    const enum core_err err =
+        from ? train_file_cut(&t->file, json_integer_value(from), TOKENIZER_MOST, &t->tokenizer, &t->request.tokenizer.size)
+             : CORE_ERR_OK;
+    t->request.tokenizer.data = t->tokenizer;
+    if (err) session_fail(s, err, "name another one", "the tokenizer can't be read: %s", core_error_text(err));
+    return !err;
+}
+
 void verb_train(struct work_parts *p, struct progress_questions *asks, struct lesson_tests *tests, struct session *s)
 {
     if (p->self->helper) {
@@ -560,7 +627,7 @@ void verb_train(struct work_parts *p, struct progress_questions *asks, struct le
     s->state = t;
     s->hooks = (struct session_hooks){.stream = train_stream, .tick = train_tick, .closed = train_closed};
     // Refuses invalid requests before megabytes are sent.
-    if (!train_public_allows(p, s, r)) return;
+    if (!train_public_allows(p, s, r) || !take_tokenizer(s, t)) return;
     struct run_spec *spec = calloc(1, sizeof *spec);
     bool good = spec && train_test_take(s, &t->file, &t->test) && progress_questions_read(s, r->ask) &&
                 train_order_read(p, s, r, train_data_brief(&p->rt->home, r->data, &t->file), spec);

@@ -41,6 +41,8 @@ struct exporter {
     struct public_reader reader;
     struct public_models models;
     uint64_t stepped_round;        // the folder or the draft has the steps up to this manifest
+    uint64_t shard_position;       // and the data's shards before this one
+    struct slice data;             // a dataset with shards
     struct slice base;             // the pretrained model's file
     uint8_t note[CHECKPOINT_MAX];  // the checkpoint that the folder had, with its cosignatures
     size_t note_size;
@@ -146,12 +148,34 @@ static enum core_err keep_object(struct exporter *e, const struct core_hash *roo
     return err;
 }
 
+// The record gets the shards that its rounds have read, and a followed one also those that guests fetch ahead.
+static enum core_err keep_shards(struct exporter *e)
+{
+    const struct run_spec *training = &e->reader.spec.training;
+    const struct data_shards *shards = spec_shards(training);
+    const uint64_t round = e->reader.head.round;
+    const bool is_mirror = e->follows && e->reader.head.stage != PUBLIC_FINISHED;
+    const uint64_t end = is_mirror ? data_shards_end(shards, round + 1)
+                                   : data_shards_first(shards, round - (round > 0)) + shards->width;
+    if (!shards->count) return CORE_ERR_OK;
+    enum core_err err = e->data.size ? CORE_ERR_OK : get_object(e, &training->dataset, PUBLIC_OBJECT_DATA, &e->data);
+    const struct slice list = {e->data.data, DATA_SHARDS_HEAD + (size_t)shards->count * CORE_HASH_SIZE};
+    if (!err && (list.size > e->data.size || !run_spec_fits_list(training, list)))
+        err = public_reader_refuse(&e->reader, "its data is no list of the described shards");
+    for (; !err && e->shard_position < end && e->shard_position < shards->count; e->shard_position++) {
+        const struct core_hash root = run_spec_shard(training, list, e->shard_position);
+        err = keep_object(e, &root, PUBLIC_OBJECT_BYTES);
+    }
+    return err;
+}
+
 // Also checks the steps of void rounds, and ends with the latest model.
 static enum core_err keep_models(struct exporter *e)
 {
     struct public_reader *r = &e->reader;
     const struct run_spec *training = &r->spec.training;
     enum core_err err = keep_object(e, &training->dataset, PUBLIC_OBJECT_DATA);
+    if (!err) err = keep_shards(e);
     if (!err && training->has_base && !e->base.data)
         err = get_object(e, &training->base, PUBLIC_OBJECT_BYTES, &e->base);
     for (; !err && e->stepped_round <= r->head.round; e->stepped_round++)
@@ -178,8 +202,11 @@ static enum core_err write_latest(struct exporter *e, bool *has_model)
     const struct public_reader *r = &e->reader;
     const struct record_model model = {&r->spec.training, &r->run, r->head.round, e->models.present.params, e->base};
     const uint32_t count = record_params_parts(model.spec, model.params, false, parts);
-    const enum core_err err = record_write_latest(&e->writer, &r->head.model.params, parts, count);
-    if (err || r->head.wrong_round != PUBLIC_NO_ROUND) return err;
+    enum core_err err = record_write_latest(&e->writer, RECORD_LATEST, &r->head.model.params, parts, count);
+    if (!err && e->follows && model.spec->hyper.outer_momentum > 0)
+        err = record_write_latest(&e->writer, RECORD_OUTER, &r->head.model.outer, parts,
+                                  record_params_parts(model.spec, e->models.present.momentum, false, parts));
+    if (err || !public_manifest_is_result(&r->head)) return err;
     // A trial comes first, since a model that F16 can't hold mustn't end the record.
     char why[CONFIG_WHY_SIZE];
     struct export_sink sink = {begin_model, write_model, NULL};
@@ -320,11 +347,11 @@ static void announce(const struct exporter *e)
     if (!e->follows) return;
     const double lists = (double)public_quorum(&r->spec.stewards) * r->spec.honest * LIST_BYTES_A_GUEST;
     const double round = lists + (e->keeps_objects ? (double)public_step_size(training) : 0);
-    const double models = 2.5 * sizeof(float) * (double)tensors_parameters(spec_model(training));
+    const double models = 4.5 * sizeof(float) * (double)tensors_parameters(spec_model(training));
     const double data = e->log->train_bytes > 0 ? (double)e->log->train_bytes : 0;
     const double stored = e->keeps_objects ? models + data : 0;
     const double kept_rounds = e->appender.edge.count / (double)PUBLIC_PHASES;
-    record_follow_note_disk(&e->draft, training->rounds, round, stored, kept_rounds ? stored + kept_rounds * round : 0);
+    record_follow_note_disk(&e->draft, public_rounds(&r->spec, &r->head), round, stored, kept_rounds ? stored + kept_rounds * round : 0);
 }
 
 static void report_end(const struct exporter *e)
@@ -369,6 +396,7 @@ int record_export_public(struct public_log *log, const char *folder, struct witn
     record_draft_close(&e.draft);
     record_append_free(&e.appender);
     record_file_free(e.base);
+    record_file_free(e.data);
     public_models_free(&e.models);
     public_reader_close(&e.reader);
     return status ? status : witnesses_status(witnesses);

@@ -6,7 +6,7 @@
 #include "llm/record/public_replay.h"
 #include "llm/record/public_story.h"
 #include "llm/tools/record/record.h"
-#include "llm/tools/train/public_plan_text.h"
+#include "tools/public_plan_text.h"
 #include "tools/cli/client.h"
 #include "tools/look/follow.h"
 #include "tools/record/verdict.h"

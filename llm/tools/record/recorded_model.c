@@ -51,7 +51,7 @@ static int take_public(struct recorded_model *m, struct call *call, const char *
     m->spec = r->spec.training;
     m->run = r->run;
     m->model.round = r->head.round;
-    enum core_err err = f ? record_folder_latest(f, root, &bytes)
+    enum core_err err = f ? record_folder_latest(f, RECORD_LATEST, root, &bytes)
                           : r->source.get(r->source.context, root, PUBLIC_OBJECT_PARAMS, &bytes);
     if (!err) err = take_model(m, &r->source, root, bytes, r->why);
     if (!f) record_file_free(bytes);

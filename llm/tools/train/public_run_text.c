@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "llm/tools/train/public_plan_text.h"
+#include "tools/public_plan_text.h"
 #include "tools/cli/client.h"
 #include "tools/credits.h"
 #include "tools/look/follow.h"
@@ -50,13 +50,23 @@ static void print_guests(const json_t *public)
         public_line_print(stdout, "chance",
                           "the stated chance of a wrong unit doesn't hold now: all places are taken, so "
                           "honest guests may be locked out");
+    else if (field_true(public, "vouched_only"))
+        public_line_print(stdout, "chance", "only the %.0f vouched guests confirm this round's units",
+                          field_number(guests, "vouched", 0));
     else if (field_number(public, "units", 0) > 1)
         public_line_print(stdout, "chance",
                           "at most %.2g that this round sums a wrong unit, if %.0f of them are honest",
                           field_number(public, "wrong_chance", 0),
-                          field_number(guests, "delivered", 0) < field_number(public, "honest", 0)
-                              ? field_number(guests, "delivered", 0)
-                              : field_number(public, "honest", 0));
+                          field_number(guests, "ready", 0));
+    const json_t *stewards = json_object_get(public, "stewards");
+    for (size_t i = 0; i < json_array_size(stewards); i++) {
+        const json_t *differs = json_object_get(json_array_get(stewards, i), "differs");
+        if (json_is_object(differs))
+            public_line_print(stdout, "differs",
+                              "%s's result for unit %.0f of round %.0f isn't the verdict; run `mycel hw --test` there",
+                              field_text(json_array_get(stewards, i), "peer", "?"), field_number(differs, "unit", 0),
+                              field_number(differs, "round", 0));
+    }
     if (field_number(public, "cases", 0) > 0)
         public_line_print(stdout, "cases", "%s for the stewards to replay",
                           text_things(a, field_number(public, "cases", 0), "unit"));

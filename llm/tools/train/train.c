@@ -3,11 +3,13 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/bytes.h"
 #include "core/check.h"
+#include "core/file.h"
 #include "llm/model/config.h"
 #include "llm/model/files/pointer.h"
 #include "llm/model/text/documents.h"
@@ -18,7 +20,8 @@
 #include "tools/look/follow.h"
 #include "tools/cli/name_resolution.h"
 #include "llm/tools/train/test_questions.h"
-#include "llm/tools/train/public_plan_text.h"
+#include "tools/public_plan_text.h"
+#include "llm/tools/train/tokenizer_file.h"
 #include "llm/tools/train/train_data.h"
 #include "llm/tools/verbs.h"
 #include "tools/text/converter.h"
@@ -28,7 +31,8 @@ enum { MODEL_FILE_MAX = 16 << 10 };
 
 struct order {
     int file;       // texts of --data, --held-out and --test, concatenated in an unnamed file; -1: none
-    bool language;  // for a model that exists: the daemon makes tokens of documents
+    bool language;  // for a model of tokens: the daemon makes tokens of documents
+    struct writer tokenizer;  // of a new model, as a GGUF file; it ends `file`
     struct train_data data;
     json_t *request;
     json_t *files;  // names and sizes of what was read for --data
@@ -102,8 +106,20 @@ static json_t *text_of_name(const char *name)
     return json_stringn(plain, size);
 }
 
-// A model file's lines; the daemon reads them and answers for them.
-static int set_model_file(struct call *call, json_t *request, const char *name)
+// The daemon reads the lines again, and answers for their errors. Takes `text`.
+static int set_model_text(struct call *call, struct order *order, const char *name, json_t *text)
+{
+    struct model_config config;
+    char tokenizer[CONFIG_LINE_SIZE];
+    char why[CONFIG_WHY_SIZE];
+    put(order->request, "model_text", text);
+    if (config_parse(json_string_value(text), json_string_length(text), &config, tokenizer, why) || !tokenizer[0])
+        return 0;
+    order->language = true;
+    return tokenizer_file_read(call, tokenizer, name, &order->tokenizer);
+}
+
+static int set_model_file(struct call *call, struct order *order, const char *name)
 {
     const struct output *out = &call->out;
     char text[MODEL_FILE_MAX + 1];
@@ -146,8 +162,7 @@ static int set_model_file(struct call *call, json_t *request, const char *name)
         output_error(out, "MALFORMED", "the model %s isn't UTF-8 text; a model file holds lines of key = value", name);
         return core_error_exit(CORE_ERR_MALFORMED);
     }
-    put(request, "model_text", string);
-    return 0;
+    return set_model_text(call, order, name, string);
 }
 
 // A text file, so that it may describe a model. Folders and language models are brought in under a name first.
@@ -182,18 +197,19 @@ static int set_model(struct call *call, struct order *order)
         put(order->request, "model", json_string(word));
         return 0;
     }
-    if (input_is_standard(word)) return set_model_file(call, order->request, word);
+    if (input_is_standard(word)) return set_model_file(call, order, word);
     const bool known = name_resolution_name(word, name) && is_model(call, name);
     const enum name_resolution meant =
         name_resolution_of(word, (struct name_resolution_found){.file = is_model_file(word), .name = known});
     if (meant == NAME_RESOLUTION_BOTH)
         return name_resolution_refuse(call, word, "a file", "a model of 'mycel model ls'");
-    if (meant == NAME_RESOLUTION_FILE) return set_model_file(call, order->request, word);
+    if (meant == NAME_RESOLUTION_FILE) return set_model_file(call, order, word);
+    if (!known && config_preset(word)) return set_model_text(call, order, "", json_sprintf("preset = %s", word));
     const int status = store_lookup_model(call, name, false, &model);
     if (status) return status;
     order->language = known || is_model(call, model);
     if (!order->language && meant == NAME_RESOLUTION_NOTHING && (strpbrk(word, "./") || access(word, F_OK) == 0))
-        return set_model_file(call, order->request, word);
+        return set_model_file(call, order, word);
     put(order->request, "model", text_of_name(model));
     return 0;
 }
@@ -251,8 +267,9 @@ static int set_numbers(struct call *call, json_t *request)
     if (args_has(args, "alpha")) put(request, "alpha", json_real(args_real(args, "alpha", 0)));
     if (args_has(args, "targets")) put(request, "targets", json_string(args_text(args, "targets", "")));
     if (args_has(args, "profile")) put(request, "profile", json_string(args_text(args, "profile", "")));
+    if (args_has(args, "dry-run")) put(request, "dry_run", json_true());
     static const char *const texts[][2] = {
-        {"name", "name"}, {"source", "source"}, {"licence", "licence"}, {"brought-by", "brought_by"}};
+        {"optimizer", "optimizer"}, {"name", "name"}, {"source", "source"}, {"licence", "licence"}, {"brought-by", "brought_by"}};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         if (args_has(args, texts[i][0])) put(request, texts[i][1], text_of_name(args_text(args, texts[i][0], "")));
     json_t *asks = json_array();
@@ -306,7 +323,7 @@ static int set_files(struct call *call, struct order *order, const char *const *
     if (status) return status;
     put(order->request, "plain", json_boolean(!order->language));
     const bool tested = held_out || args_has(&call->args, "test");
-    json_t *tests = order->language && !tested ? test_questions_ask(call, order->file) : NULL;
+    json_t *tests = order->language && !tested && !order->tokenizer.size ? test_questions_ask(call, order->file) : NULL;
     if (tests) put(order->request, "tests", tests);
     const char *slash = strrchr(paths[0], '/');
     put(order->request, "data_name",
@@ -373,6 +390,18 @@ static int set_test(struct call *call, struct order *order)
     return 0;
 }
 
+static int append_tokenizer(struct call *call, struct order *order)
+{
+    if (order->file < 0) order->file = memfd_create("tokenizer", MFD_CLOEXEC);
+    const off_t end = order->file < 0 ? -1 : lseek(order->file, 0, SEEK_END);
+    const enum core_err err = end < 0 ? core_error_from_errno(errno)
+                                      : file_write(order->file, (struct slice){order->tokenizer.data, order->tokenizer.size});
+    put(order->request, "tokenizer_from", json_integer(end));
+    if (!err) return 0;
+    output_error(&call->out, core_error_name(err), "cannot pass the tokenizer on: %s", core_error_text(err));
+    return core_error_exit(err);
+}
+
 static int prepare(struct call *call, struct order *order)
 {
     const struct args *args = &call->args;
@@ -388,10 +417,11 @@ static int prepare(struct call *call, struct order *order)
     if (!status && goes_on && data && !train_data_whole(&order->data)) status = look_at_source(call, order);
     if (!status && data) status = set_data(call, order);
     if (!status && args_has(args, "test")) status = set_test(call, order);
+    if (!status && order->tokenizer.size) status = append_tokenizer(call, order);
     return status ? status : set_numbers(call, order->request);
 }
 
-// The council was asked: no run to follow yet.
+// The council was asked, or only the plan was wanted: there is no run to follow.
 static int proposed(struct client *c)
 {
     json_t *answer = NULL;
@@ -405,6 +435,11 @@ static int proposed(struct client *c)
         const json_t *plan = json_object_get(answer, "plan");
         if (c->call->out.json) {
             output_json(json_incref(answer));
+        } else if (args_has(&c->call->args, "dry-run")) {
+            if (json_object_get(plan, "stewards"))
+                public_plan_print(stdout, plan);
+            else
+                follow_print_plan(&c->call->out, plan);
         } else if (plan) {
             public_plan_print(stdout, plan);
             output_note(&c->call->out, "Proposed. It begins once %d stewards want it: mycel council vote %.8s yes",
@@ -427,7 +462,7 @@ static int start(struct call *call, struct order *order)
     if (order->file >= 0) close(order->file);  // its room on the disk is the daemon's to free
     order->file = -1;
     char run[65];
-    if (status == 0 && args_has(&call->args, "propose"))
+    if (status == 0 && (args_has(&call->args, "propose") || args_has(&call->args, "dry-run")))
         status = proposed(&c);
     else if (status == 0)
         status = follow_run(&c, args_has(&call->args, "detach"), run);
@@ -442,6 +477,7 @@ int command_train(struct call *call)
     int status = prepare(call, &order);
     if (status == 0) status = start(call, &order);
     if (order.file >= 0) close(order.file);
+    free(order.tokenizer.data);
     json_decref(order.request);
     return status;
 }

@@ -14,6 +14,7 @@
 //   sums/N                 further lines of SHA256SUMS, for files that never change
 //   replacements           the signed replacements of the mesh's stewards: slices
 //   latest, latest.index   the latest parameters, in the form of an object; model.gguf is their export
+//   outer, outer.index     their outer momentum, for guests that use a followed record as a mirror
 //   index.html             a page about the run
 #ifndef RUNS_LEDGER_RECORD_FOLDER_H
 #define RUNS_LEDGER_RECORD_FOLDER_H
@@ -32,6 +33,8 @@
 #define RECORD_REPLACEMENTS "replacements"
 #define RECORD_LATEST       "latest"
 #define RECORD_LATEST_INDEX "latest.index"
+#define RECORD_OUTER        "outer"
+#define RECORD_OUTER_INDEX  "outer.index"
 #define RECORD_MODEL        "model.gguf"
 #define RECORD_PAGE         "index.html"
 #define RECORD_MORE_SUMS    "sums/"
@@ -87,7 +90,7 @@ CORE_MUST_USE enum core_err record_folder_object(struct record_folder *f, const 
 CORE_MUST_USE enum core_err record_folder_take_object(struct record_folder *f, const struct core_hash *root,
                                                       struct slice *bytes);
 // Loads the file `latest`, which must be this object, into memory that the folder owns.
-CORE_MUST_USE enum core_err record_folder_latest(struct record_folder *f, const struct core_hash *root,
+CORE_MUST_USE enum core_err record_folder_latest(struct record_folder *f, const char *name, const struct core_hash *root,
                                                  struct slice *bytes);
 
 #endif

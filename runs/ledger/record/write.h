@@ -34,7 +34,7 @@ CORE_MUST_USE enum core_err record_write_log(struct record_writer *w, const stru
 CORE_MUST_USE enum core_err record_write_object(struct record_writer *w, const struct core_hash *root,
                                                 const struct slice *parts, uint32_t count);
 // The same as the file `latest`.
-CORE_MUST_USE enum core_err record_write_latest(struct record_writer *w, const struct core_hash *root,
+CORE_MUST_USE enum core_err record_write_latest(struct record_writer *w, const char *name, const struct core_hash *root,
                                                 const struct slice *parts, uint32_t count);
 // The root of an object that has these bytes as its only part. NO_MEMORY.
 CORE_MUST_USE enum core_err record_object_root(struct slice bytes, struct core_hash *root);

@@ -18,6 +18,8 @@
 #include "core/check.h"
 #include "runs/train/public/guest_parts.h"
 
+enum { MIRROR_PART = 3 };
+
 // ---- work ----
 
 void guest_wake(struct guest *g, uint64_t at_ms)
@@ -32,11 +34,22 @@ static bool is_due(struct guest *g, const struct public_request *request)
     return false;
 }
 
+// A mirror gets a third of the time that the unit leaves, so that the stewards can still deliver in its place. Until a
+// unit has been timed, it is taken to need half of the deadline.
+static uint64_t mirror_patience_ms(const struct guest *g)
+{
+    const struct guest_run *run = &g->run;
+    const uint64_t deadline_ms = public_deadline_ms(&run->spec, guest_manifest_at(g, run->round));
+    const uint64_t needed_ms = g->now_ms - run->round_ms + (run->unit_ms ? run->unit_ms : deadline_ms / 2);
+    return needed_ms < deadline_ms ? (deadline_ms - needed_ms) / MIRROR_PART : 0;
+}
+
 // Guests prefer different stewards, and another one after a failure.
 static void request(struct guest *g, struct public_request *r, struct public_work work, struct outbox *out)
 {
     work.run = g->run.id;
     work.serial = ++g->serial;
+    work.patience_ms = mirror_patience_ms(g);
     if (r) r->serial = work.serial;
     for (uint32_t k = 0; k < g->stewards.count; k++) {
         const uint32_t i = (k + g->key->id.bytes[0] + (r ? r->failures : 0)) % g->stewards.count;
@@ -62,7 +75,9 @@ static uint32_t draw_unit(const struct guest *g, const struct public_manifest *h
 {
     const struct core_hash drawn = draw(g, FOR_UNIT);
     struct reader r = reader_over(drawn.bytes, CORE_HASH_SIZE);
-    return g->run.standing == PUBLIC_COUNTED ? (uint32_t)(read_u64(&r) % head->units) : PUBLIC_STEWARDS_UNIT;
+    const uint32_t first = head->is_vouched_only;  // a copy of the stewards' unit would confirm nothing
+    if (g->run.standing != PUBLIC_COUNTED) return PUBLIC_STEWARDS_UNIT;
+    return first + (uint32_t)(read_u64(&r) % (head->units - first));
 }
 
 static const struct public_manifest *head_of(const struct guest *g)
@@ -99,6 +114,7 @@ static void request_work(struct guest *g, struct outbox *out)
         request(g, &run->model, (struct public_work){.kind = PUBLIC_WORK_MODEL, .round = run->round}, out);
     } else if (run->has_standing && may_seal(g) && is_due(g, &run->train)) {
         run->unit = draw_unit(g, head);
+        run->train_ms = g->now_ms;
         const struct public_work work = {.kind = PUBLIC_WORK_TRAIN, .round = run->round, .unit = run->unit};
         request(g, &run->train, work, out);
     }
@@ -211,6 +227,7 @@ void guest_work_done(struct guest *g, const struct public_work_result *result, u
         if (!done.err) run->model_round = run->fetched_round;
         if (!done.err) guest_persist(g, out);
     } else if (public_request_ends(&run->train, &done, now_ms)) {
+        if (!done.err) run->unit_ms = now_ms - run->train_ms + 1;
         if (!done.err) take_unit(g, &done.result, out);
         if (done.err == CORE_ERR_NON_FINITE) run->train.retry_ms = UINT64_MAX;  // it would be so again in this round
     } else {
@@ -261,6 +278,8 @@ struct guest_status guest_status(const struct guest *g)
     const struct guest_run *run = &g->run;
     const struct public_manifest *head = head_of(g);
     return (struct guest_status){.activity = activity_of(g, head),
+                                 .delay = guest_delay(g),
+                                 .mirrors = guest_mirrors(g),
                                  .linked = (uint32_t)__builtin_popcount(g->linked),
                                  .run = run->id,
                                  .spec = run->has_spec ? &run->spec : NULL,

@@ -53,6 +53,8 @@ enum guest_activity {
 // The pointers are valid until the next event.
 struct guest_status {
     enum guest_activity activity;
+    enum public_delay delay;
+    struct core_hash mirrors;  // as in a GUEST_NOTICE
     uint32_t linked;  // stewards
     struct core_hash run;
     const struct public_spec *spec;      // NULL: no run is known

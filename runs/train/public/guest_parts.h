@@ -27,6 +27,8 @@ struct guest_run {
     uint64_t round;  // the latest that enough stewards have announced, with ..
     struct core_hash head_hash;
     struct guest_manifest manifests[GUEST_MANIFESTS];  // by round, as a ring
+    uint64_t round_ms;           // when it learned of that round
+    uint64_t train_ms, unit_ms;  // when its latest unit began, and how long the last one took
     uint64_t pull_ms;
     uint32_t pulls;
     bool has_standing;  // `standing` holds for `round`
@@ -72,6 +74,9 @@ const struct public_manifest *guest_manifest_at(const struct guest *g, uint64_t 
 // Gets the latest round whose manifest is needed and missing: the head's, or one between its model and the head.
 bool guest_lacks_manifest(const struct guest *g, uint64_t *round);
 bool guest_is_open(const struct guest *g, uint64_t round);  // its seals are decided
+// These hold if enough stewards say the same; otherwise there is no delay, and no mirror.
+enum public_delay guest_delay(const struct guest *g);
+struct core_hash guest_mirrors(const struct guest *g);
 void guest_talk(struct guest *g, struct outbox *out);
 
 #endif

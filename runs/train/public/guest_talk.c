@@ -64,6 +64,34 @@ static bool on_guest(const struct message_guest_notice *a, const struct message_
     return a->round == b->round && a->standing == b->standing && on_outcome && a->credit == b->credit;
 }
 
+static bool on_delay(const struct message_guest_notice *a, const struct message_guest_notice *b)
+{
+    return a->delay && a->delay == b->delay;
+}
+
+static bool on_mirrors(const struct message_guest_notice *a, const struct message_guest_notice *b)
+{
+    return hash_equal(&a->mirrors, &b->mirrors);
+}
+
+static struct message_guest_notice find_agreed(const struct guest *g, notices_agree *agree)
+{
+    for (uint32_t i = 0; i < g->stewards.count; i++)
+        if (g->noticed >> i & 1 && is_vouched_for(g, &g->notices[i], agree)) return g->notices[i];
+    return (struct message_guest_notice){0};
+}
+
+enum public_delay guest_delay(const struct guest *g)
+{
+    const uint64_t delay = find_agreed(g, on_delay).delay;
+    return delay < PUBLIC_DELAYS ? (enum public_delay)delay : PUBLIC_NO_DELAY;
+}
+
+struct core_hash guest_mirrors(const struct guest *g)
+{
+    return find_agreed(g, on_mirrors).mirrors;
+}
+
 static struct message_guest_notice notice_about(const struct guest *g, uint64_t round)
 {
     return (struct message_guest_notice){.run = g->run.id, .round = round, .manifest = g->run.head_hash};
@@ -83,6 +111,7 @@ static void enter_round(struct guest *g, const struct message_guest_notice *noti
     run->has_round = true;
     run->round = notice->round;
     run->head_hash = notice->manifest;
+    run->round_ms = g->now_ms;
     run->has_standing = false;
     run->pull_ms = 0;
 }
@@ -93,6 +122,7 @@ static void take_notice(struct guest *g, uint32_t from, const struct message_gue
     const struct message_guest_notice present = notice_about(g, 0);
     g->notices[from] = *notice;
     g->noticed |= 1u << from;
+    if (hash_is_zero(&notice->manifest)) return;
     if (!hash_equal(&notice->run, &run->id)) {
         if (!is_vouched_for(g, notice, on_run) || is_vouched_for(g, &present, on_run)) return;
         guest_enter_run(g, &notice->run);
@@ -243,7 +273,7 @@ static uint64_t ask_pause_ms(const struct guest *g)
 {
     const struct public_manifest *head = guest_manifest_at(g, g->run.round);
     if (!head || head->stage == PUBLIC_FINISHED) return ASK_SOON_MS;
-    const uint32_t part_ms = g->run.spec.training.deadline_ms / ASKS_A_ROUND;
+    const uint32_t part_ms = public_deadline_ms(&g->run.spec, head) / ASKS_A_ROUND;
     if (head->stage == PUBLIC_SETTLING) return part_ms > ASK_SOON_MS ? part_ms : ASK_SOON_MS;
     return part_ms > ASK_MS ? part_ms : ASK_MS;
 }
@@ -308,6 +338,7 @@ enum core_err guest_message(struct guest *g, const struct core_id *from, const s
     enum core_err err = CORE_ERR_OK;
     if (m->type != MESSAGE_GUEST_NOTICE && m->type != MESSAGE_GUEST_TEXT) return CORE_ERR_UNKNOWN_TYPE;
     if (index == g->stewards.count || !(g->linked >> index & 1)) return CORE_ERR_OK;
+    g->now_ms = now_ms;
     if (m->type == MESSAGE_GUEST_TEXT)
         err = take_text(g, &m->guest_text);
     else if (notice->standing >= PUBLIC_STANDINGS || notice->outcome >= PUBLIC_OUTCOMES || notice->round >= UINT32_MAX)

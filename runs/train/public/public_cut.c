@@ -25,18 +25,11 @@ static bool manifest_at(const struct cut *c, uint64_t round, struct public_manif
 
 // ---- what the reports say ----
 
-static int by_time(const void *a, const void *b)
-{
-    const uint64_t one = *(const uint64_t *)a, other = *(const uint64_t *)b;
-    return (one > other) - (one < other);
-}
-
 static uint64_t agreed_time_ms(const struct cut *c)
 {
     uint64_t times[PUBLIC_STEWARDS_MAX];
     for (uint32_t i = 0; i < c->reports->count; i++) times[i] = c->reports->items[i].time_ms;
-    qsort(times, c->reports->count, sizeof *times, by_time);
-    const uint64_t median = times[c->reports->count / 2];
+    const uint64_t median = public_median(times, c->reports->count);
     return median > c->opener->time_ms ? median : c->opener->time_ms;
 }
 
@@ -67,19 +60,13 @@ static void find_verdicts(struct cut *c)
     qsort(c->verdicts, c->verdict_count, sizeof *c->verdicts, public_verdict_compare);
 }
 
-static bool is_same_motion(const struct public_motion *a, const struct public_motion *b)
-{
-    const bool has_same_stewards = id_equal(&a->leaves, &b->leaves) && id_equal(&a->joins, &b->joins);
-    return a->kind == b->kind && a->serial == b->serial && a->value == b->value && has_same_stewards;
-}
-
 // NULL: none.
 static const struct public_motion *agreed_motion(const struct cut *c)
 {
     for (uint32_t i = 0; i < c->reports->count; i++) {
         const struct public_motion *motion = &c->reports->items[i].motion;
         uint32_t same = 0;
-        for (uint32_t k = 0; k < c->reports->count; k++) same += is_same_motion(motion, &c->reports->items[k].motion);
+        for (uint32_t k = 0; k < c->reports->count; k++) same += public_motion_equal(motion, &c->reports->items[k].motion);
         if (motion->kind && motion->serial > c->opener->motion_serial && same >= c->witnesses) return motion;
     }
     return NULL;
@@ -111,6 +98,8 @@ static void exclude(const struct cut *c, struct public_guest *guest, uint64_t ro
     guest->excluded_ms = c->next->time_ms;
     guest->outcome = PUBLIC_DIFFERS;
     guest->outcome_round = round;
+    const struct public_vouch *vouch = public_vouch_find(&c->state->vouches, &guest->id);
+    if (vouch) c->state->vouches.items[vouch - c->state->vouches.items].owner = 0;
     if (credits->excluded) credits->excluded(credits->context, &guest->id, round, unit);
 }
 
@@ -132,7 +121,7 @@ static void count_units(const struct cut *c)
         for (uint32_t i = 0; i < c->reports->count; i++) holders += c->reports->items[i].held >> unit & 1;
         if (c->round->unit_states[unit] == PUBLIC_UNIT_DISPUTED) {
             next->disputed |= UINT64_C(1) << unit;
-            c->state->cases[c->state->case_count++] = (struct public_case){c->opener->round, unit, false};
+            c->state->cases[c->state->case_count++] = (struct public_case){c->opener->round, unit, false, false};
         } else if (c->round->unit_states[unit] == PUBLIC_UNIT_AGREED && holders >= c->witnesses) {
             next->counted |= UINT64_C(1) << unit;
             next->results[unit] = c->round->agreed[unit];
@@ -202,6 +191,13 @@ static void drop_claim(struct public_claim *claim)
     claim->kind = PUBLIC_CLAIM_KINDS;
 }
 
+static void open_challenge(struct public_state *state, uint64_t round, uint32_t unit)
+{
+    if (public_case_find(state, round, unit)) return;
+    state->cases[state->case_count++] = (struct public_case){round, unit, true, false};
+    qsort(state->cases, state->case_count, sizeof *state->cases, public_case_compare);
+}
+
 // `closer` is the manifest after the opening's round.
 static void take_late_opening(const struct cut *c, const struct public_opening *opening,
                               const struct public_manifest *closer)
@@ -215,10 +211,10 @@ static void take_late_opening(const struct cut *c, const struct public_opening *
                 is_challenge ? PUBLIC_DISPUTED : PUBLIC_UNCONFIRMED);
     *claim = (struct public_claim){opening->guest, opening->round, PUBLIC_CONTESTING, .unit = opening->unit,
                                    .result = opening->result};
-    if (!is_challenge) drop_claim(claim);
-    if (!is_challenge || public_case_find(state, opening->round, opening->unit)) return;
-    state->cases[state->case_count++] = (struct public_case){opening->round, opening->unit, true};
-    qsort(state->cases, state->case_count, sizeof *state->cases, public_case_compare);
+    if (is_challenge)
+        open_challenge(state, opening->round, opening->unit);
+    else
+        drop_claim(claim);
 }
 
 static enum core_err take_late_openings(const struct cut *c)
@@ -265,6 +261,40 @@ static void judge_claims(const struct cut *c, const struct public_verdict *verdi
     }
 }
 
+static bool differs(const struct public_verdict *verdict, const struct public_manifest *closer)
+{
+    return closer->counted >> verdict->unit & 1 &&
+           !public_result_equal(&verdict->result, &closer->results[verdict->unit]);
+}
+
+// Each steward can challenge one recent unit in a round, as after its sample. So a liar can't keep a run from its end.
+static enum core_err take_difference(const struct cut *c, const struct public_report *report)
+{
+    struct public_manifest closer;
+    const uint64_t round = c->opener->round;
+    for (const struct public_verdict *v = report->results; v < report->results + report->result_count; v++) {
+        if (v->round >= round || v->round + PUBLIC_LATE_ROUNDS < round) continue;
+        if (!manifest_at(c, v->round + 1, &closer)) return CORE_ERR_NOT_FOUND;
+        if (!differs(v, &closer) || public_round_is_void(&c->round->history, v->round, round)) continue;
+        open_challenge(c->state, v->round, v->unit);
+        break;
+    }
+    return CORE_ERR_OK;
+}
+
+// A judged unit needs no support any more.
+static void judge_supports(const struct cut *c, const struct public_verdict *verdict, bool overturns)
+{
+    struct public_state *state = c->state;
+    uint32_t first;
+    const uint32_t count = public_supports_find(state, verdict->round, verdict->unit, &first);
+    struct public_support *supports = state->supports + first;
+    for (uint32_t i = 0; i < count && overturns; i++)
+        exclude(c, public_guest_find(state, &supports[i].guest), verdict->round, verdict->unit);
+    state->support_count -= count;
+    memmove(supports, supports + count, (state->support_count - first) * sizeof *supports);
+}
+
 static enum core_err take_verdict(const struct cut *c, const struct public_verdict *verdict)
 {
     const struct public_credits *credits = &c->round->credits;
@@ -272,13 +302,13 @@ static enum core_err take_verdict(const struct cut *c, const struct public_verdi
     struct public_state *state = c->state;
     if (!manifest_at(c, verdict->round + 1, &closer)) return CORE_ERR_NOT_FOUND;
     struct public_case *open = public_case_find(state, verdict->round, verdict->unit);
-    const bool overturns =
-        closer.counted >> verdict->unit & 1 && !public_result_equal(&verdict->result, &closer.results[verdict->unit]);
+    const bool overturns = differs(verdict, &closer);
     const bool is_in_model = overturns && !public_round_is_void(&c->round->history, verdict->round, c->opener->round);
     if (!open && !is_in_model) return CORE_ERR_OK;
     next->verdicts[next->verdict_count++] = *verdict;
     if (overturns && credits->overturned) credits->overturned(credits->context, verdict->round, verdict->unit);
     judge_claims(c, verdict);
+    judge_supports(c, verdict, overturns);
     uint64_t *earliest = open ? &next->back_round : &next->wrong_round;
     if (is_in_model && verdict->round < *earliest) *earliest = verdict->round;
     if (open) memmove(open, open + 1, (size_t)(state->cases + --state->case_count - open) * sizeof *open);
@@ -289,9 +319,10 @@ static void drop_old_cases(const struct cut *c)
 {
     struct public_state *state = c->state;
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < state->case_count; i++)
-        if (state->cases[i].is_challenge || state->cases[i].round + PUBLIC_LATE_ROUNDS > c->opener->round)
-            state->cases[kept++] = state->cases[i];
+    for (const struct public_case *open = state->cases; open < state->cases + state->case_count; open++) {
+        if (open->is_check && open->round >= c->next->back_round) continue;
+        if (open->is_challenge || open->round + PUBLIC_LATE_ROUNDS > c->opener->round) state->cases[kept++] = *open;
+    }
     state->case_count = kept;
 }
 
@@ -325,6 +356,15 @@ static void replace_steward(struct public_stewards *stewards, const struct publi
     public_stewards_sort(stewards);
 }
 
+// A guest that has lost its vouch in this run gets none until a vote has left it out.
+static void set_vouches(struct public_state *state, struct public_vouches voted)
+{
+    for (struct public_vouch *vouch = voted.items; vouch < voted.items + voted.count; vouch++)
+        if (public_vouch_find(&state->vouches, &vouch->guest) && !public_owner_of(state, &vouch->guest))
+            vouch->owner = 0;
+    state->vouches = voted;
+}
+
 static void take_motion(const struct cut *c)
 {
     const struct public_motion *motion = agreed_motion(c);
@@ -332,6 +372,9 @@ static void take_motion(const struct cut *c)
     if (!motion) return;
     next->motion_serial = motion->serial;
     if (motion->kind == PUBLIC_SET_HONEST) next->honest = (uint32_t)motion->value;
+    if (motion->kind == PUBLIC_SET_ROUNDS) next->rounds = (uint32_t)motion->value;
+    if (motion->kind == PUBLIC_SET_DEADLINE) next->deadline_ms = (uint32_t)motion->value;
+    if (motion->kind == PUBLIC_SET_VOUCHES) set_vouches(c->state, motion->vouches);
     if (motion->kind == PUBLIC_STOP && c->opener->stage == PUBLIC_TRAINING) next->ending = PUBLIC_STOPPED;
     if (motion->kind == PUBLIC_REPLACE) replace_steward(&next->stewards, motion);
     if (motion->kind == PUBLIC_GO_BACK && motion->value <= c->opener->round && motion->value < next->back_round &&
@@ -354,47 +397,19 @@ static enum core_err move_model(const struct cut *c)
     return CORE_ERR_OK;
 }
 
-// At the start and after going back, all honest guests fetch a whole model from the stewards. That takes the more
-// rounds the more they are, and meanwhile false keys would have the units to themselves.
-static enum core_err find_warm_up(const struct cut *c, bool *warms_up)
-{
-    const struct public_manifest *next = c->next;
-    const uint32_t rounds = 1 + public_units(c->round->spec, next->honest) / PUBLIC_WARM_UP_UNITS;
-    struct public_manifest earlier;
-    *warms_up = next->round < rounds || next->back_round != PUBLIC_NO_ROUND;
-    for (uint32_t age = 1; age < rounds && !*warms_up; age++) {
-        if (!manifest_at(c, next->round - age, &earlier)) return CORE_ERR_NOT_FOUND;
-        *warms_up = earlier.back_round != PUBLIC_NO_ROUND;
-    }
-    return CORE_ERR_OK;
-}
-
-static void plan_next_round(const struct cut *c, bool warms_up)
-{
-    struct public_manifest *next = c->next;
-    uint32_t challenges = 0;
-    for (uint32_t i = 0; i < c->state->case_count; i++) challenges += c->state->cases[i].is_challenge;
-    next->cases = c->state->case_count;
-    if (next->ending != PUBLIC_COMPLETE || next->model.trained >= c->round->spec->training.rounds) {
-        next->stage = next->cases || public_state_awaits_openings(c->state) ? PUBLIC_SETTLING : PUBLIC_FINISHED;
-        return;
-    }
-    const bool is_held_back = challenges >= PUBLIC_CHALLENGES_MOST || warms_up;
-    const uint32_t honest = next->delivered < next->honest ? next->delivered : next->honest;
-    next->stage = PUBLIC_TRAINING;
-    next->units = public_units(c->round->spec, is_held_back ? 0 : honest);
-}
-
 static enum core_err make_room(const struct public_round *round)
 {
     struct public_state *state = round->state;
-    const size_t new_cases = (size_t)(PUBLIC_LATE_ROUNDS + 1) * PUBLIC_UNITS_MAX;
+    const size_t all_supports = (size_t)state->support_count + round->entry_count + 1;
+    const size_t new_cases = (size_t)(PUBLIC_LATE_ROUNDS + 1) * PUBLIC_UNITS_MAX + all_supports;
     struct public_claim *claims =
         realloc(state->claims, (state->claim_count + round->entry_count + 1) * sizeof *claims);
     if (claims) state->claims = claims;
     struct public_case *cases = realloc(state->cases, (state->case_count + new_cases) * sizeof *cases);
     if (cases) state->cases = cases;
-    return claims && cases ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
+    struct public_support *supports = realloc(state->supports, all_supports * sizeof *supports);
+    if (supports) state->supports = supports;
+    return claims && cases && supports ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
 }
 
 enum core_err public_round_take_cut(struct public_round *round, const struct public_reports *reports,
@@ -412,24 +427,31 @@ enum core_err public_round_take_cut(struct public_round *round, const struct pub
                                      .honest = opener->honest,
                                      .wrong_round = opener->wrong_round,
                                      .back_round = PUBLIC_NO_ROUND,
-                                     .model = opener->model};
+                                     .model = opener->model,
+                                     .rules = opener->rules,
+                                     .rounds = opener->rounds,
+                                     .deadline_ms = opener->deadline_ms};
+    round->state->rules = opener->rules;
     enum core_err err = make_room(round);
     if (!err) err = public_places_list_trials(round);
     if (err) return err;
     find_verdicts(&c);
     count_units(&c);
     settle_entries(&c);
+    public_supports_add(round, next);
     err = take_late_openings(&c);
+    const bool takes_differences = opener->rules && opener->stage != PUBLIC_FINISHED;
+    for (uint32_t i = 0; i < reports->count && takes_differences && !err; i++)
+        err = take_difference(&c, &reports->items[i]);
     for (uint32_t i = 0; i < c.verdict_count && next->verdict_count < PUBLIC_VERDICTS_MAX && !err; i++)
         if (c.verdicts[i].round < opener->round) err = take_verdict(&c, &c.verdicts[i]);
     take_motion(&c);
+    public_supports_settle(round->state, next);
     drop_old_cases(&c);
     if (!err) err = drop_old_claims(&c);
     if (!err) err = public_places_settle(round, next);
     if (!err) err = move_model(&c);
-    bool warms_up = false;
-    if (!err) err = find_warm_up(&c, &warms_up);
-    if (!err) plan_next_round(&c, warms_up);
+    if (!err) err = public_next_plan(round, reports, next);
     public_round_free(round);
     return err;
 }

@@ -4,8 +4,6 @@
 
 #include "core/check.h"
 
-enum { VERSION = 1 };
-
 void public_manifest_first(struct public_manifest *m, const struct public_spec *spec, const struct core_hash *run)
 {
     const struct run_spec *training = &spec->training;
@@ -20,6 +18,11 @@ void public_manifest_first(struct public_manifest *m, const struct public_spec *
         .model = {.params = training->params, .outer = training->outer, .tensors = training->tensors},
     };
     memcpy(m->model.exponents, training->exponents, training->tensors);
+    if (!spec->rules) return;
+    m->rules = spec->rules;
+    m->rounds = training->rounds;
+    m->deadline_ms = training->deadline_ms;
+    m->warm_up = 1;
 }
 
 // ---- results ----
@@ -79,12 +82,44 @@ uint32_t public_verdicts_read(struct reader *r, struct public_verdict verdicts[P
     return r->failed ? 0 : count;
 }
 
+// ---- vouches ----
+
+void public_vouches_write(struct writer *w, const struct public_vouches *vouches)
+{
+    check(vouches->count <= PUBLIC_VOUCHED_MAX);
+    write_u8(w, (uint8_t)vouches->count);
+    for (uint32_t i = 0; i < vouches->count; i++) {
+        write_id(w, &vouches->items[i].guest);
+        write_u64(w, vouches->items[i].owner);
+    }
+}
+
+void public_vouches_read(struct reader *r, struct public_vouches *vouches)
+{
+    const uint32_t count = read_u8(r);
+    *vouches = (struct public_vouches){0};
+    if (count > PUBLIC_VOUCHED_MAX) r->failed = true;
+    for (; vouches->count < count && !r->failed; vouches->count++) {
+        struct public_vouch *vouch = &vouches->items[vouches->count];
+        vouch->guest = read_id(r);
+        vouch->owner = read_u64(r);
+        if (vouches->count && id_compare(&vouch[-1].guest, &vouch->guest) >= 0) r->failed = true;
+    }
+}
+
+const struct public_vouch *public_vouch_find(const struct public_vouches *vouches, const struct core_id *guest)
+{
+    for (uint32_t i = 0; i < vouches->count; i++)
+        if (id_equal(&vouches->items[i].guest, guest)) return &vouches->items[i];
+    return NULL;
+}
+
 // ---- bytes ----
 
 void public_manifest_encode(struct writer *w, const struct public_manifest *m)
 {
     check(m->model.tensors <= TENSORS_MAX);
-    write_u8(w, VERSION);
+    write_u8(w, (uint8_t)(1 + m->rules));
     write_u8(w, PUBLIC_MANIFEST);
     write_hash(w, &m->run);
     write_u64(w, m->round);
@@ -114,6 +149,27 @@ void public_manifest_encode(struct writer *w, const struct public_manifest *m)
     write_slice(w, (struct slice){(const uint8_t *)m->model.exponents, m->model.tensors});
     write_f64(w, m->held_out_loss);
     write_hash(w, &m->state);
+    if (!m->rules) return;
+    write_u32(w, m->rounds);
+    write_u32(w, m->deadline_ms);
+    write_u32(w, m->ready);
+    write_u32(w, m->vouched);
+    write_u8(w, m->is_vouched_only);
+    write_u32(w, m->warm_up);
+    write_u64(w, m->unchecked);
+}
+
+static void read_additions(struct reader *r, struct public_manifest *m)
+{
+    m->rounds = read_u32(r);
+    m->deadline_ms = read_u32(r);
+    m->ready = read_u32(r);
+    m->vouched = read_u32(r);
+    m->is_vouched_only = read_bool(r);
+    m->warm_up = read_u32(r);
+    m->unchecked = read_u64(r);
+    const bool has_length = m->rounds && m->deadline_ms >= PUBLIC_WAIT_LEAST_MS && m->deadline_ms <= PUBLIC_DAY_MS;
+    if (!has_length || m->unchecked > m->round || (m->is_vouched_only && m->units < 2)) r->failed = true;
 }
 
 static void read_model(struct reader *r, struct public_model *model)
@@ -141,7 +197,9 @@ enum core_err public_manifest_decode(struct slice bytes, struct public_manifest 
 {
     struct reader r = reader_over(bytes.data, bytes.size);
     *m = (struct public_manifest){0};
-    if (read_u8(&r) != VERSION) return r.failed ? CORE_ERR_TRUNCATED : CORE_ERR_UNKNOWN_VERSION;
+    const uint32_t rules = read_u8(&r) - 1u;
+    if (rules > PUBLIC_RULES_2_1) return r.failed ? CORE_ERR_TRUNCATED : CORE_ERR_UNKNOWN_VERSION;
+    m->rules = (enum public_rules)rules;
     if (read_u8(&r) != PUBLIC_MANIFEST) return CORE_ERR_MALFORMED;
     m->run = read_hash(&r);
     m->round = read_u64(&r);
@@ -169,6 +227,7 @@ enum core_err public_manifest_decode(struct slice bytes, struct public_manifest 
     read_model(&r, &m->model);
     m->held_out_loss = read_f64(&r);
     m->state = read_hash(&r);
+    if (m->rules) read_additions(&r, m);
     return reader_finished(&r) && is_sound(m) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }
 
@@ -182,6 +241,21 @@ struct core_hash public_manifest_hash(const struct public_manifest *m)
 }
 
 // ---- queries ----
+
+uint32_t public_rounds(const struct public_spec *spec, const struct public_manifest *m)
+{
+    return m && m->rules ? m->rounds : spec->training.rounds;
+}
+
+uint32_t public_deadline_ms(const struct public_spec *spec, const struct public_manifest *m)
+{
+    return m && m->rules ? m->deadline_ms : spec->training.deadline_ms;
+}
+
+bool public_manifest_is_result(const struct public_manifest *m)
+{
+    return m->wrong_round == PUBLIC_NO_ROUND && !m->unchecked;
+}
 
 double public_manifest_loss(const struct public_manifest *m)
 {

@@ -52,13 +52,32 @@ struct public_verdict {
     struct public_result result;
 };
 
+// The guests whose owners the stewards know, ascending by id.
+struct public_vouches {
+    uint32_t count;
+    struct public_vouch {
+        struct core_id guest;
+        uint64_t owner;  // a tag that is equal for the guests of one owner; 0: the guest was excluded in this run
+    } items[PUBLIC_VOUCHED_MAX];
+};
+
 // What the stewards have voted for in the mesh's council.
-enum public_motion_kind { PUBLIC_NO_MOTION, PUBLIC_SET_HONEST, PUBLIC_GO_BACK, PUBLIC_STOP, PUBLIC_REPLACE };
+enum public_motion_kind {
+    PUBLIC_NO_MOTION,
+    PUBLIC_SET_HONEST,
+    PUBLIC_GO_BACK,
+    PUBLIC_STOP,
+    PUBLIC_REPLACE,
+    PUBLIC_SET_ROUNDS,  // since 2.1, as the next ones
+    PUBLIC_SET_DEADLINE,
+    PUBLIC_SET_VOUCHES,
+};
 struct public_motion {
     enum public_motion_kind kind;
     uint64_t serial;               // the council's height at which it closed
-    uint64_t value;                // SET_HONEST: their number; GO_BACK: the first round that becomes void
+    uint64_t value;                // the number that it sets; GO_BACK: the first round that becomes void
     struct core_id leaves, joins;  // REPLACE
+    struct public_vouches vouches;  // SET_VOUCHES: all that hold from now on
 };
 
 struct public_manifest {
@@ -91,6 +110,17 @@ struct public_manifest {
     struct public_model model;
     double held_out_loss;    // of the model, if the step measured it; else 0
     struct core_hash state;  // root of the object with the run's state (public_state.h); zero in round 0
+
+    // ---- since 2.1; zeros under the rules of 2.0 ----
+    enum public_rules rules;
+    uint32_t rounds, deadline_ms;  // as votes have left them: ask public_rounds and public_deadline_ms
+    uint32_t ready;                // honest guests that this round counts on
+    uint32_t vouched;              // vouched guests that opened a result in the last round
+    bool is_vouched_only;          // it has more units than `ready` allows, so only vouched guests confirm one
+    uint32_t warm_up;              // number of this round in the warm-up, from 1; 0: that is over
+    // 1 more than the earliest round in the model with a unit that rests on excluded guests alone, and waits for its
+    // replay; 0: there is none.
+    uint64_t unchecked;
 };
 
 // Gets the manifest that opened a round. False: it isn't known.
@@ -104,6 +134,11 @@ void public_manifest_encode(struct writer *w, const struct public_manifest *m);
 // UNKNOWN_VERSION, TRUNCATED, MALFORMED.
 CORE_MUST_USE enum core_err public_manifest_decode(struct slice bytes, struct public_manifest *m);
 struct core_hash public_manifest_hash(const struct public_manifest *m);
+// The run's outer steps, and the time for a round's seals. `m` may be NULL, before the first manifest.
+uint32_t public_rounds(const struct public_spec *spec, const struct public_manifest *m);
+uint32_t public_deadline_ms(const struct public_spec *spec, const struct public_manifest *m);
+// False: its model holds a wrong unit, or one that waits for its check.
+bool public_manifest_is_result(const struct public_manifest *m);
 // The mean training loss of the last round's counted units; 0: there were none.
 double public_manifest_loss(const struct public_manifest *m);
 // Has the run gone back to `round` or an earlier one since, up to the manifest of `head`?
@@ -119,5 +154,8 @@ struct public_result public_result_read(struct reader *r);
 void public_verdicts_write(struct writer *w, const struct public_verdict *verdicts, uint32_t count);
 uint32_t public_verdicts_read(struct reader *r, struct public_verdict verdicts[PUBLIC_VERDICTS_MAX]);
 int public_verdict_compare(const void *a, const void *b);  // for qsort
+void public_vouches_write(struct writer *w, const struct public_vouches *vouches);
+void public_vouches_read(struct reader *r, struct public_vouches *vouches);
+const struct public_vouch *public_vouch_find(const struct public_vouches *vouches, const struct core_id *guest);
 
 #endif

@@ -43,6 +43,7 @@ static void end_standings(struct public_round *round, uint64_t time_ms)
 struct applicant {
     struct core_hash lot;
     struct public_guest *guest;
+    bool is_vouched;
 };
 
 struct block_use {
@@ -52,7 +53,10 @@ struct block_use {
 
 static int by_lot(const void *a, const void *b)
 {
-    return hash_compare(&((const struct applicant *)a)->lot, &((const struct applicant *)b)->lot);
+    const struct applicant *one = a;
+    const struct applicant *other = b;
+    return one->is_vouched != other->is_vouched ? other->is_vouched - one->is_vouched
+                                                : hash_compare(&one->lot, &other->lot);
 }
 
 static int by_block(const void *a, const void *b)
@@ -72,7 +76,7 @@ static uint32_t find_applicants(const struct public_round *round, struct applica
         uint8_t bytes[CORE_HASH_SIZE + CORE_ID_SIZE];
         memcpy(bytes, round->lot.bytes, CORE_HASH_SIZE);
         memcpy(bytes + CORE_HASH_SIZE, guest->id.bytes, CORE_ID_SIZE);
-        applicants[count++] = (struct applicant){hash_bytes(bytes, sizeof bytes), guest};
+        applicants[count++] = (struct applicant){hash_bytes(bytes, sizeof bytes), guest, public_owner_of(round->state, &guest->id) != 0};
     }
     qsort(applicants, count, sizeof *applicants, by_lot);
     return count;
@@ -109,7 +113,7 @@ static enum core_err give_places(struct public_round *round, uint32_t *taken)
         const struct block_use key = {.block = guest->block};
         struct block_use *use = bsearch(&key, uses, blocks, sizeof key, by_block);
         check(use);
-        if (*taken >= PUBLIC_PLACES || use->places >= PUBLIC_BLOCK_PLACES) {
+        if (*taken >= PUBLIC_PLACES || (use->places >= PUBLIC_BLOCK_PLACES && !applicants[i].is_vouched)) {
             guest->outcome = PUBLIC_NO_PLACE;
             continue;
         }

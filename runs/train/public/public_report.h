@@ -5,7 +5,7 @@
 
 #include "runs/train/public/public_manifest.h"
 
-enum { PUBLIC_REPORT_LIMIT = 1280, PUBLIC_REPORTS_LIMIT = 3 + PUBLIC_STEWARDS_MAX * (4 + PUBLIC_REPORT_LIMIT) };
+enum { PUBLIC_REPORT_LIMIT = 3712, PUBLIC_REPORTS_LIMIT = 3 + PUBLIC_STEWARDS_MAX * (4 + PUBLIC_REPORT_LIMIT) };
 
 struct public_report {
     struct core_hash run;
@@ -16,12 +16,15 @@ struct public_report {
     uint64_t held;     // the set of units whose agreed update it holds
     uint64_t time_ms;  // its clock
     struct public_motion motion;
+    enum public_rules rules;
+    uint32_t waiting;  // since 2.1: guests that are linked to it and not excluded, and have sent no seal in this round
     uint32_t result_count;
     struct public_verdict results[PUBLIC_VERDICTS_MAX];  // that it has computed itself, ascending by round and unit
     struct slice bytes;                                  // after decoding: a view of all its bytes
 };
 
 void public_report_encode(struct writer *w, struct public_report *report, const struct core_key *steward);
+bool public_motion_equal(const struct public_motion *a, const struct public_motion *b);
 // Checks form and signature. UNKNOWN_VERSION, TRUNCATED, MALFORMED, BAD_SIGNATURE.
 CORE_MUST_USE enum core_err public_report_decode(struct slice bytes, struct public_report *report);
 

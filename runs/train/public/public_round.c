@@ -117,14 +117,19 @@ static void take_opening(struct public_round *round, const struct public_opening
 static void compare_copies(struct public_round *round)
 {
     const struct public_entry *first[PUBLIC_UNITS_MAX] = {0};
+    uint64_t first_owners[PUBLIC_UNITS_MAX] = {0};
     for (uint32_t i = 0; i < round->entry_count; i++) {
         const struct public_entry *entry = &round->entries[i];
         const uint32_t unit = entry->unit;
         if (!entry->is_opened || entry->is_trial || unit == PUBLIC_STEWARDS_UNIT) continue;
         if (!first[unit]) first[unit] = entry;
+        const uint64_t owner = public_owner_of(round->state, &entry->seal.guest);
+        if (!first_owners[unit]) first_owners[unit] = owner;
+        const bool has_two_blocks = first[unit]->seal.block != entry->seal.block && !round->opener->is_vouched_only;
+        const bool confirms = has_two_blocks || (owner && owner != first_owners[unit]);
         if (!public_result_equal(&first[unit]->result, &entry->result))
             round->unit_states[unit] = PUBLIC_UNIT_DISPUTED;
-        else if (first[unit]->seal.block != entry->seal.block && round->unit_states[unit] == PUBLIC_UNIT_MISSING)
+        else if (confirms && round->unit_states[unit] == PUBLIC_UNIT_MISSING)
             round->unit_states[unit] = PUBLIC_UNIT_AGREED;
     }
     for (uint32_t unit = 0; unit < PUBLIC_UNITS_MAX; unit++)

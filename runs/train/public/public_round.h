@@ -5,10 +5,13 @@
 //
 // Invariants
 //   1. No number of guests changes a verdict: it takes equal results of more than a third of the stewards.
-//   2. A guests' unit counts only if counted guests of two address blocks opened one result in time, no counted guest
-//      opened another, and more than a third of the stewards hold the update.
+//   2. A guests' unit counts only if counted guests of two address blocks or two vouched owners opened one result in
+//      time, no counted guest opened another, and more than a third of the stewards hold the update. In a round with
+//      more units than its honest guests allow, it takes the two owners.
 //   3. Only a result that differs from a verdict excludes its guest.
 //   4. Only a sealed result that equals a counted or judged unit's earns credit. Its copies share a unit's tokens.
+//   5. Since 2.1, a guests' unit in the model has a support that isn't excluded, a check, or a verdict; but see
+//      PUBLIC_SUPPORTS_MAX.
 #ifndef RUNS_TRAIN_PUBLIC_PUBLIC_ROUND_H
 #define RUNS_TRAIN_PUBLIC_PUBLIC_ROUND_H
 
@@ -24,7 +27,7 @@ struct public_entry {
 };
 
 enum public_unit_state {
-    PUBLIC_UNIT_MISSING,  // counted guests of fewer than two blocks opened it; always so for the stewards' unit
+    PUBLIC_UNIT_MISSING,  // too few counted guests opened it; always so for the stewards' unit
     PUBLIC_UNIT_AGREED,
     PUBLIC_UNIT_DISPUTED,
 };

@@ -1,11 +1,11 @@
 #include "runs/train/public/public_spec.h"
 
-#include <math.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "core/check.h"
 #include "runs/train/trainer.h"
+#include "runs/train/update/schedule.h"
 
 enum field {
     FIELD_TRAINING = 1,
@@ -16,6 +16,7 @@ enum field {
     FIELD_OPEN_MS,
     FIELD_DELIVER_MS,
     FIELD_BLOCK_KEY,
+    FIELD_KEY_OBJECT,  // it marks the rules of 2.1
     FIELDS_END,
 };
 
@@ -83,6 +84,7 @@ void public_spec_encode(struct writer *w, struct public_spec *spec, const struct
     description_put_number(w, FIELD_OPEN_MS, spec->open_ms);
     description_put_number(w, FIELD_DELIVER_MS, spec->deliver_ms);
     description_put(w, FIELD_BLOCK_KEY, (struct slice){spec->block_key_hash.bytes, CORE_HASH_SIZE});
+    if (spec->rules) description_put(w, FIELD_KEY_OBJECT, (struct slice){spec->block_key_object.bytes, CORE_HASH_SIZE});
     description_end(w, maker, run);
     spec->id = *run;
 }
@@ -103,10 +105,11 @@ static enum core_err read_field(struct public_spec *spec, enum field field, stru
     case FIELD_MESH: spec->mesh = read_hash(&r); break;
     case FIELD_STEWARDS: public_stewards_read(&r, &spec->stewards); break;
     case FIELD_HONEST: spec->honest = read_number(&r, 0, PUBLIC_PLACES); break;
-    case FIELD_COPIES: spec->copies = read_number(&r, 1, PUBLIC_PLACES); break;
+    case FIELD_COPIES: spec->copies = read_number(&r, 0, PUBLIC_PLACES); break;
     case FIELD_OPEN_MS: spec->open_ms = read_number(&r, PUBLIC_WAIT_LEAST_MS, PUBLIC_DAY_MS); break;
     case FIELD_DELIVER_MS: spec->deliver_ms = read_number(&r, PUBLIC_WAIT_LEAST_MS, PUBLIC_DAY_MS); break;
     case FIELD_BLOCK_KEY: spec->block_key_hash = read_hash(&r); break;
+    case FIELD_KEY_OBJECT: spec->block_key_object = read_hash(&r); break;
     case FIELDS_END: return CORE_ERR_UNKNOWN_VERSION;
     }
     return signed_finished(&r);
@@ -124,7 +127,8 @@ enum core_err public_spec_decode(struct slice bytes, struct public_spec *spec, s
     while (!err && description_field(&d, &tag, &value))
         err = tag == expected++ ? read_field(spec, (enum field)tag, value) : CORE_ERR_MALFORMED;
     if (err) return err;
-    if (expected != FIELDS_END) return CORE_ERR_MALFORMED;
+    if (expected < FIELD_KEY_OBJECT || (expected == FIELD_KEY_OBJECT && !spec->copies)) return CORE_ERR_MALFORMED;
+    spec->rules = expected == FIELDS_END ? PUBLIC_RULES_2_1 : PUBLIC_RULES_2_0;
     spec->id = *run;
     const bool is_makers = id_equal(&spec->training.creator, &d.creator) && spec->training.created_ms == d.created_ms;
     return is_makers && !public_training_refusal(&spec->training) ? CORE_ERR_OK : CORE_ERR_MALFORMED;
@@ -137,15 +141,28 @@ uint64_t public_unit_tokens(const struct public_spec *spec)
     return (uint64_t)batch.positions * batch.weight * spec->training.hyper.inner_steps;
 }
 
-uint32_t public_units(const struct public_spec *spec, uint32_t honest)
-{
-    const uint32_t units = honest / spec->copies;
-    return MIN(MAX(units, 1), PUBLIC_UNITS_MAX);
-}
-
+// It has the same bits everywhere, since the rules depend on it.
 double public_wrong_chance(uint32_t units, uint32_t honest)
 {
-    return units > 1 ? (units - 1) * pow(1 - 1.0 / units, honest) : 0;
+    return units > 1 ? (units - 1) * schedule_power(1 - 1.0 / units, honest) : 0;
+}
+
+uint32_t public_units(const struct public_spec *spec, uint32_t rounds, uint32_t honest)
+{
+    if (spec->copies) return MIN(MAX(honest / spec->copies, 1), PUBLIC_UNITS_MAX);
+    uint32_t units = 1;
+    while (units < PUBLIC_UNITS_MAX && rounds * public_wrong_chance(units + 1, honest) < PUBLIC_WRONG_UNITS) units++;
+    return units;
+}
+
+uint32_t public_vouched_units(uint32_t vouched)
+{
+    return vouched < 2 ? 1 : 1 + howmany(vouched, PUBLIC_VOUCHED_COPIES);
+}
+
+double public_pair_chance(uint32_t vouched)
+{
+    return vouched < 2 ? 0 : schedule_power(1 - 1.0 / (public_vouched_units(vouched) - 1), vouched - 2);
 }
 
 // ---- sets of stewards ----

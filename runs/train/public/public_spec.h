@@ -13,11 +13,17 @@ enum {
     PUBLIC_STEWARDS_UNIT = 0,  // the unit that the stewards compute themselves, and guests on trial with them
     PUBLIC_PLACES = 4096,      // counted guests
     PUBLIC_BLOCK_PLACES = 4,   // counted guests of one address block
-    PUBLIC_COPIES = 14,        // honest guests for each unit
+    PUBLIC_VOUCHED_MAX = 64,   // guests
+    PUBLIC_VOUCHED_COPIES = 3,  // vouched guests for each unit that they confirm
+    PUBLIC_SAMPLE_ROUNDS = 2,  // a steward replays one of their units in one of so many rounds
     PUBLIC_LATE_ROUNDS = 4,    // rounds after its own in which a seal can be opened
     PUBLIC_WAIT_LEAST_MS = 100,
     PUBLIC_DAY_MS = 86400000,
 };
+#define PUBLIC_WRONG_UNITS 0.01  // a run expects fewer from keys without a vouch, over all its rounds
+
+// A run keeps the rules that it began with. The version byte of its manifests, reports and states is 1 more.
+enum public_rules { PUBLIC_RULES_2_0, PUBLIC_RULES_2_1 };
 
 // Stewards, ascending by id.
 struct public_stewards {
@@ -32,10 +38,12 @@ struct public_spec {
     struct core_hash mesh;
     struct public_stewards stewards;  // at the start
     uint32_t honest;                  // number of honest guests that the stewards count on, 0 to PUBLIC_PLACES
-    uint32_t copies;                  // 1 to PUBLIC_PLACES; PUBLIC_COPIES outside of tests
+    uint32_t copies;                  // honest guests for each unit; 0: as PUBLIC_WRONG_UNITS needs, since 2.1
     uint32_t open_ms, deliver_ms;     // longest waits for the openings, and then for the updates
     struct core_hash id;              // the run's, after encoding or decoding
     struct core_hash block_key_hash;  // hash_bytes of public_block_key
+    enum public_rules rules;
+    struct core_hash block_key_object;  // since 2.1: root of the object with that key, which only stewards get
 };
 
 // Can strangers repeat every unit of this training with equal bits, whatever their speed? NULL: yes; else the reason.
@@ -54,8 +62,12 @@ void public_spec_encode(struct writer *w, struct public_spec *spec, const struct
 CORE_MUST_USE enum core_err public_spec_decode(struct slice bytes, struct public_spec *spec, struct core_hash *run);
 
 uint64_t public_unit_tokens(const struct public_spec *spec);  // trained in one unit
-// The units of a round, the stewards' included, for so many honest guests.
-uint32_t public_units(const struct public_spec *spec, uint32_t honest);
+// The units of a round, the stewards' included, for so many honest guests in a run of so many outer steps.
+uint32_t public_units(const struct public_spec *spec, uint32_t rounds, uint32_t honest);
+// The same if vouched guests confirm them.
+uint32_t public_vouched_units(uint32_t vouched);
+// The chance that two conspirators among so many vouched guests have a unit to themselves.
+double public_pair_chance(uint32_t vouched);
 // The chance that a round sums a wrong unit at worst: (U - 1) (1 - 1/U)^H, which is also their expected number.
 double public_wrong_chance(uint32_t units, uint32_t honest);
 

@@ -5,11 +5,11 @@
 #include "core/check.h"
 
 enum {
-    VERSION = 1,
     GUEST_LEAST = CORE_ID_SIZE + 2 + 2 + 5 * 8,  // bytes
     CLAIM_LEAST = CORE_ID_SIZE + 8 + 1 + CORE_HASH_SIZE,
     CLAIM_MOST = CLAIM_LEAST + 1 + 8 + 8,
     CASE_SIZE = 8 + 1 + 1,
+    SUPPORT_SIZE = 4 + 1 + CORE_ID_SIZE,
 };
 
 void public_state_free(struct public_state *state)
@@ -17,6 +17,7 @@ void public_state_free(struct public_state *state)
     free(state->guests);
     free(state->claims);
     free(state->cases);
+    free(state->supports);
     *state = (struct public_state){0};
 }
 
@@ -39,6 +40,20 @@ int public_case_compare(const void *a, const void *b)
     const struct public_case *one = a, *other = b;
     if (one->round != other->round) return one->round < other->round ? -1 : 1;
     return (int)one->unit - (int)other->unit;
+}
+
+int public_support_compare(const void *a, const void *b)
+{
+    const struct public_support *one = a;
+    const struct public_support *other = b;
+    if (one->round != other->round) return one->round < other->round ? -1 : 1;
+    return one->unit != other->unit ? (int)one->unit - (int)other->unit : id_compare(&one->guest, &other->guest);
+}
+
+uint64_t public_owner_of(const struct public_state *state, const struct core_id *id)
+{
+    const struct public_vouch *vouch = public_vouch_find(&state->vouches, id);
+    return vouch ? vouch->owner : 0;
 }
 
 struct public_guest *public_guest_find(const struct public_state *state, const struct core_id *id)
@@ -93,7 +108,8 @@ const char *public_outcome_name(enum public_outcome outcome)
 
 size_t public_state_size(const struct public_state *state)
 {
-    return 1 + 3 * 4 + (size_t)state->guest_count * (GUEST_LEAST + PUBLIC_NAME_SIZE) +
+    const size_t additions = (size_t)state->support_count * SUPPORT_SIZE + sizeof state->vouches;
+    return 1 + 4 * 4 + additions + (size_t)state->guest_count * (GUEST_LEAST + PUBLIC_NAME_SIZE) +
            (size_t)state->claim_count * CLAIM_MOST + (size_t)state->case_count * CASE_SIZE;
 }
 
@@ -126,7 +142,7 @@ static void write_claim(struct writer *w, const struct public_claim *claim)
 
 void public_state_encode(struct writer *w, const struct public_state *state)
 {
-    write_u8(w, VERSION);
+    write_u8(w, (uint8_t)(1 + state->rules));
     write_u32(w, state->guest_count);
     write_u32(w, state->claim_count);
     write_u32(w, state->case_count);
@@ -135,7 +151,15 @@ void public_state_encode(struct writer *w, const struct public_state *state)
     for (uint32_t i = 0; i < state->case_count; i++) {
         write_u64(w, state->cases[i].round);
         write_u8(w, (uint8_t)state->cases[i].unit);
-        write_u8(w, state->cases[i].is_challenge);
+        write_u8(w, (uint8_t)(state->cases[i].is_challenge + state->cases[i].is_check));
+    }
+    if (!state->rules) return;
+    public_vouches_write(w, &state->vouches);
+    write_u32(w, state->support_count);
+    for (uint32_t i = 0; i < state->support_count; i++) {
+        write_u32(w, state->supports[i].round);
+        write_u8(w, (uint8_t)state->supports[i].unit);
+        write_id(w, &state->supports[i].guest);
     }
 }
 
@@ -188,16 +212,37 @@ static void read_items(struct reader *r, struct public_state *state)
     for (uint32_t i = 0; i < state->case_count && !r->failed; i++) {
         state->cases[i].round = read_u64(r);
         state->cases[i].unit = read_below(r, PUBLIC_UNITS_MAX);
-        state->cases[i].is_challenge = read_bool(r);
+        const uint32_t kind = read_below(r, 2 + state->rules);
+        state->cases[i].is_challenge = kind > 0;
+        state->cases[i].is_check = kind > 1;
         if (i && public_case_compare(&state->cases[i - 1], &state->cases[i]) >= 0) r->failed = true;
     }
+}
+
+static enum core_err read_additions(struct reader *r, struct public_state *state, size_t size)
+{
+    public_vouches_read(r, &state->vouches);
+    const size_t count = read_u32(r);
+    if (count > PUBLIC_SUPPORTS_MAX || count * SUPPORT_SIZE > size) return CORE_ERR_MALFORMED;
+    state->supports = calloc(count + 1, sizeof *state->supports);
+    if (!state->supports) return CORE_ERR_NO_MEMORY;
+    for (; state->support_count < count && !r->failed; state->support_count++) {
+        struct public_support *support = &state->supports[state->support_count];
+        support->round = read_u32(r);
+        support->unit = read_below(r, PUBLIC_UNITS_MAX);
+        support->guest = read_id(r);
+        if (state->support_count && public_support_compare(support - 1, support) >= 0) r->failed = true;
+    }
+    return CORE_ERR_OK;
 }
 
 enum core_err public_state_decode(struct slice bytes, struct public_state *state)
 {
     struct reader r = reader_over(bytes.data, bytes.size);
     *state = (struct public_state){0};
-    if (read_u8(&r) != VERSION) return r.failed ? CORE_ERR_TRUNCATED : CORE_ERR_UNKNOWN_VERSION;
+    const uint32_t rules = read_u8(&r) - 1u;
+    if (rules > PUBLIC_RULES_2_1) return r.failed ? CORE_ERR_TRUNCATED : CORE_ERR_UNKNOWN_VERSION;
+    state->rules = (enum public_rules)rules;
     const size_t guests = read_u32(&r), claims = read_u32(&r), cases = read_u32(&r);
     if (guests > PUBLIC_GUESTS_MAX) return CORE_ERR_MALFORMED;
     if (guests * GUEST_LEAST + claims * CLAIM_LEAST + cases * CASE_SIZE > bytes.size) return CORE_ERR_TRUNCATED;
@@ -209,5 +254,6 @@ enum core_err public_state_decode(struct slice bytes, struct public_state *state
     state->claim_count = (uint32_t)claims;
     state->case_count = (uint32_t)cases;
     read_items(&r, state);
-    return signed_finished(&r);
+    const enum core_err err = rules ? read_additions(&r, state, bytes.size) : CORE_ERR_OK;
+    return err ? err : signed_finished(&r);
 }

@@ -10,7 +10,10 @@ enum {
     PUBLIC_LAPSE_ROUNDS = 3,        // rounds without a result opened in time, after which a place lapses
     PUBLIC_GUESTS_MAX = 16384,      // in the state; beyond them, those without a place are forgotten, the oldest first
     PUBLIC_CHALLENGES_MOST = 64,    // with so many open challenges, a round has only the stewards' unit
-    PUBLIC_WARM_UP_UNITS = 16,      // so has one round more after the start or going back for so many planned units
+    PUBLIC_WARM_UP_UNITS = 16,      // 2.0: so has one more round after the start or going back for so many units
+    PUBLIC_WARM_UP_PART = 16,       // the warm-up ends when at most this part of `honest` is still waiting, ..
+    PUBLIC_WARM_UP_MOST = 32,       // .. or after so many rounds, since idle false keys could prolong it for ever
+    PUBLIC_SUPPORTS_MAX = 1 << 18,  // beyond them, each unit keeps fewer
     PUBLIC_CASE_CLAIMS = 16,        // claims that stay for each side of a challenge, once its round is old
     PUBLIC_STATE_LIMIT = 16 << 20,  // bytes
 };
@@ -60,11 +63,18 @@ struct public_claim {
 };
 
 // A unit that the stewards replay. A *dispute* kept it out of its round, and is dropped after PUBLIC_LATE_ROUNDS. A
-// *challenge* is against a counted unit, and stays until it is judged.
+// *challenge* is against a counted unit, and stays until it is judged. A *check* is a challenge of a unit that rests on
+// excluded guests alone; it also ends when its round becomes void.
 struct public_case {
     uint64_t round;
     uint32_t unit;
-    bool is_challenge;
+    bool is_challenge, is_check;
+};
+
+// A guest on whose word a unit is in the model, while no replay has judged that unit.
+struct public_support {
+    uint32_t round, unit;
+    struct core_id guest;
 };
 
 struct public_state {
@@ -72,6 +82,11 @@ struct public_state {
     struct public_guest *guests;  // malloc'd, as the others; ascending by id
     struct public_claim *claims;  // ascending by guest and round
     struct public_case *cases;    // ascending by round and unit
+    // ---- since 2.1 ----
+    enum public_rules rules;
+    uint32_t support_count;
+    struct public_support *supports;  // ascending by round, unit and guest
+    struct public_vouches vouches;
 };
 
 void public_state_free(struct public_state *state);  // leaves the empty state, which is that of round 0
@@ -82,6 +97,8 @@ struct public_case *public_case_find(const struct public_state *state, uint64_t 
 int public_guest_compare(const void *a, const void *b);
 int public_claim_compare(const void *a, const void *b);
 int public_case_compare(const void *a, const void *b);
+int public_support_compare(const void *a, const void *b);
+uint64_t public_owner_of(const struct public_state *state, const struct core_id *id);  // 0: nobody vouches for it
 enum public_standing public_standing_of(const struct public_state *state, const struct core_id *id);
 // Is a seal still unopened that could prove a counted unit wrong?
 bool public_state_awaits_openings(const struct public_state *state);

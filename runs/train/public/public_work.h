@@ -13,6 +13,9 @@ enum {
     PUBLIC_WHY_SIZE = 256,
 };
 
+// The cause for which a run doesn't go on, as a steward tells its guests.
+enum public_delay { PUBLIC_NO_DELAY, PUBLIC_LACKS_INPUTS, PUBLIC_LACKS_QUORUM, PUBLIC_WORK_FAILS, PUBLIC_DELAYS };
+
 enum public_work_kind {
     // Stores the request's bytes durably as an object of one part: `object`.
     PUBLIC_WORK_PUT = 0x400,
@@ -20,9 +23,10 @@ enum public_work_kind {
     // `bytes`.
     PUBLIC_WORK_GET,
     // Gets the run's data and its pretrained model from `sources`, and checks that this peer can train it. A steward
-    // gets the model of round 0, too.
+    // gets the model of round 0 and all shards, too, and since 2.1 the key for address blocks: `bytes`.
     PUBLIC_WORK_INPUTS,
-    // Gets the model of `round` into the store (public_route.h).
+    // Gets the model of `round` into the store (public_route.h), and its shards. A guest asks its mirrors first, here
+    // and for INPUTS, while they deliver within `patience_ms`.
     PUBLIC_WORK_MODEL,
     // Trains `unit` from the model of `round`, and stores the update: `result`. A replay first gets that model, as
     // MODEL does, stores no update, and delays no other work. NON_FINITE is the unit's own result.
@@ -45,7 +49,7 @@ struct public_work {
     struct core_hash run;
     uint64_t round;  // the round that it belongs to
     uint32_t unit;
-    bool is_replay;
+    bool is_replay, is_on_processor;
     struct core_hash object;
     uint64_t size_limit, patience_ms;
     uint32_t source_count;

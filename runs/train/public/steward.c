@@ -17,6 +17,7 @@
 //   3. It votes for the first manifest only if the mesh's council has adopted the run.
 //   4. It takes seals until its own deadline, and tells guests to open only after the seals are decided.
 //   5. A replay delays no report.
+//   6. It votes for no manifest while it computes a unit again whose verdict differs from its own result.
 #include "runs/train/public/steward.h"
 
 #include <stdio.h>
@@ -60,6 +61,21 @@ bool steward_manifest_at(void *own, uint64_t round, struct public_manifest *out)
     }
     return chain_decision(s->job->chain, public_height(round, PUBLIC_MANIFEST), &value, &certificate) &&
            !public_manifest_decode(value, out);
+}
+
+bool steward_only_ends(const struct steward *s)
+{
+    return s->is_ended && !(s->has_inputs && s->has_block_key);
+}
+
+void steward_take_block_key(struct steward *s, const struct core_hash *key, struct outbox *out)
+{
+    const struct core_hash hash = hash_bytes(key->bytes, CORE_HASH_SIZE);
+    const struct core_hash record[2] = {s->job->run, *key};
+    if (s->has_block_key || !hash_equal(&hash, &s->spec.block_key_hash)) return;
+    s->block_key = *key;
+    s->has_block_key = s->has_news = true;
+    outbox_persist(out, RUN_PERSIST_ORDER, (struct slice){(const uint8_t *)record, sizeof record});
 }
 
 // ---- work ----
@@ -119,14 +135,14 @@ static void forget_round_requests(struct steward *s)
 {
     s->get_state = s->put_state = s->put_list = s->model = s->train = s->sum = (struct public_request){0};
     memset(s->updates, 0, sizeof s->updates);
-    if (s->failing != &s->inputs && s->failing != &s->replay) s->err = CORE_ERR_OK;
+    if (s->failing != &s->inputs && s->failing != &s->replay && s->failing != &s->recheck) s->err = CORE_ERR_OK;
 }
 
 static void ask_again(void *own)
 {
     struct steward *s = own;
     forget_round_requests(s);
-    s->inputs = s->replay = (struct public_request){0};
+    s->inputs = s->replay = s->recheck = (struct public_request){0};
     for (uint32_t i = 0; i < s->list_count; i++) s->lists[i].get = (struct public_request){0};
 }
 
@@ -144,7 +160,10 @@ static void begin_phase(struct steward *s, enum public_phase phase)
 static void begin_round(struct steward *s, struct outbox *out)
 {
     const struct public_stewards *before = steward_colleagues(s);
-    if (memcmp(before, &s->newest.stewards, sizeof *before) != 0) memset(s->colleagues, 0, sizeof s->colleagues);
+    if (memcmp(before, &s->newest.stewards, sizeof *before) != 0) {
+        memset(s->colleagues, 0, sizeof s->colleagues);
+        memset(s->differences, 0, sizeof s->differences);
+    }
     public_round_free(&s->round);
     s->head = s->newest;
     s->head_hash = s->newest_hash;
@@ -226,6 +245,7 @@ static bool apply_reports(struct steward *s, struct slice value)
     if (!err && s->phase == PUBLIC_CUT) {
         steward_note_holders(s, &reports);
         err = public_round_take_cut(&s->round, &reports, &s->next);
+        if (!err) steward_find_differences(s, &reports);
     }
     if (err) {
         lose_head(s, err);
@@ -270,11 +290,11 @@ static bool write_own_manifest(const struct steward *s, struct writer *w)
         struct public_manifest first;
         public_manifest_first(&first, &s->spec, &s->job->run);
         public_manifest_encode(w, &first);
-        return s->is_approved && s->has_inputs && s->has_block_key;
+        return s->is_approved && (s->is_ended || (s->has_inputs && s->has_block_key));
     }
     if (!steward_is_in_step(s) || s->phase != PUBLIC_MANIFEST || hash_is_zero(&s->next.state)) return false;
     public_manifest_encode(w, &s->next);
-    return s->has_sum || !public_manifest_steps(&s->next);
+    return !s->rechecks && (s->has_sum || !public_manifest_steps(&s->next));
 }
 
 static void propose_manifest(struct steward *s, struct outbox *out)
@@ -296,8 +316,9 @@ static bool follows(void *own, uint64_t height, struct slice value)
     }
     struct public_manifest m;
     if (public_manifest_decode(value, &m)) return false;
-    return hash_equal(&m.run, &s->job->run) && m.round == public_round_of(height) &&
-           hash_equal(&m.previous, &s->newest_hash) && m.model.tensors == s->spec.training.tensors;
+    const bool fits = m.model.tensors == s->spec.training.tensors && m.rules == s->spec.rules;
+    return fits && hash_equal(&m.run, &s->job->run) && m.round == public_round_of(height) &&
+           hash_equal(&m.previous, &s->newest_hash);
 }
 
 static enum consensus_validity judge(void *own, uint64_t height, struct slice value)
@@ -365,7 +386,9 @@ static bool is_quiet(void *own)
 
 static void fetch_inputs(struct steward *s, struct outbox *out)
 {
-    if (s->has_inputs || !(s->is_approved || s->has_newest) || !steward_is_due(s, &s->inputs)) return;
+    const bool is_useless = s->has_newest && s->newest.stage == PUBLIC_FINISHED && !s->newest.model.trained;
+    if (s->has_inputs || is_useless || !(s->is_approved || s->has_newest)) return;
+    if (!steward_is_due(s, &s->inputs)) return;
     struct public_work work = {.kind = PUBLIC_WORK_INPUTS};
     steward_add_sources(s, &work, s->has_newest ? NULL : &s->spec.training.creator, UINT64_MAX);
     steward_request(s, &s->inputs, &work, (struct slice){0}, out);
@@ -403,7 +426,10 @@ static void take_work(struct steward *s, const struct public_work_result *result
 {
     s->has_news = true;
     if (steward_request_ends(s, &s->inputs, result)) {
+        struct reader r = reader_over(result->bytes.data, result->bytes.size);
+        const struct core_hash key = read_hash(&r);
         s->has_inputs = !result->err;
+        if (reader_finished(&r)) steward_take_block_key(s, &key, out);
     } else if (steward_request_ends(s, &s->put_state, result)) {
         if (!result->err) s->next.state = result->object;
     } else if (s->get_state.serial && s->get_state.serial == result->serial) {
@@ -437,7 +463,13 @@ static void take_event(void *own, const void *event, uint64_t now_ms, struct out
     case STEWARD_GUEST_GONE: steward_guest_gone(s, &e->from); return;
     case STEWARD_APPROVED:
         s->has_news |= !s->is_approved;
+        s->has_news |= e->is_ended && !s->is_ended;
         s->is_approved = true;
+        s->is_ended |= e->is_ended;
+        break;
+    case STEWARD_MIRRORS:
+        s->news += !hash_equal(&s->mirrors, &e->mirrors);
+        s->mirrors = e->mirrors;
         break;
     case STEWARD_MOTION:
         if (e->motion.serial > s->newest.motion_serial) s->motion = e->motion;

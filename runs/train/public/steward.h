@@ -16,7 +16,8 @@ enum steward_event_kind {
     STEWARD_MESSAGE,
     STEWARD_GUEST_GONE,  // the link to `from` is down
     // These come from the mesh's council. The driver may repeat them, and does after a restart.
-    STEWARD_APPROVED,  // the run may start
+    STEWARD_APPROVED,  // the run may start; `is_ended`: the council has voted to end it, too
+    STEWARD_MIRRORS,   // `mirrors`, as in a GUEST_NOTICE
     STEWARD_MOTION,    // `motion`: the first adopted one whose serial is above the head's `motion_serial`
     STEWARD_SUSPECT,   // the owner asks for a replay of the counted `unit` of `round`
 };
@@ -28,6 +29,8 @@ struct steward_event {
     const struct message *message;
     struct public_block block;
     struct public_motion motion;
+    bool is_ended;
+    struct core_hash mirrors;
     uint64_t round;
     uint32_t unit;
     enum core_err *refusal;  // may be NULL; set if the message counts against its sender
@@ -42,8 +45,15 @@ enum steward_wait {
     STEWARD_WAITS_FOR_UPDATES,
     STEWARD_WAITS_FOR_OWN_UNIT,
     STEWARD_SUMS,
+    STEWARD_COMPUTES_AGAIN,      // its result differs from a verdict
     STEWARD_WAITS_FOR_STEWARDS,  // it has done its part of this height
     STEWARD_IS_IDLE,             // the run has finished
+};
+
+// The latest unit for which a steward's result differed from the verdict.
+struct steward_difference {
+    uint64_t round;  // 1 more than the unit's; 0: there was none
+    uint32_t unit;
 };
 
 // The pointers are valid until the next event.
@@ -55,6 +65,7 @@ struct steward_status {
     uint64_t until_ms;        // the latest end of that wait; 0: unknown
     uint32_t linked, sealed;  // guests that are linked to this peer, and that have sent it a seal in this round
     bool is_replaying;
+    const struct steward_difference *differences;  // by index among the head's stewards
     enum core_err err;  // of the last work that keeps failing, with ..
     const char *why;    // .. its details
 };

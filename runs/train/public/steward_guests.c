@@ -94,6 +94,16 @@ void steward_clear_visitors(struct steward *s)
     s->sealed = s->trials = s->opened = s->opened_trials = 0;
 }
 
+uint32_t steward_count_waiting(const struct steward *s)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < s->visitor_count; i++) {
+        const struct visitor *v = s->visitors[i];
+        count += v->is_linked && !v->has_seal && public_standing_of(&s->state, &v->id) != PUBLIC_EXCLUDED;
+    }
+    return count;
+}
+
 void steward_free_visitors(struct steward *s)
 {
     for (uint32_t i = 0; i < s->visitor_count; i++) free(s->visitors[i]);
@@ -127,11 +137,18 @@ static bool is_linked_copy(const struct steward *s, const struct public_entry *e
     return v && v->is_linked;
 }
 
+uint32_t steward_count_copies(const struct steward *s, uint32_t unit)
+{
+    uint32_t copies = 0;
+    for (uint32_t i = 0; i < s->round.entry_count; i++) copies += is_linked_copy(s, &s->round.entries[i], unit);
+    return copies;
+}
+
 void steward_add_copies(const struct steward *s, struct public_work *work, uint32_t unit, uint32_t turn)
 {
     const struct public_round *round = &s->round;
-    uint32_t copies = 0, index = 0;
-    for (uint32_t i = 0; i < round->entry_count; i++) copies += is_linked_copy(s, &round->entries[i], unit);
+    const uint32_t copies = steward_count_copies(s, unit);
+    uint32_t index = 0;
     for (uint32_t i = 0; i < round->entry_count && copies; i++) {
         if (!is_linked_copy(s, &round->entries[i], unit)) continue;
         const uint32_t place = (uint32_t)((index++ + (uint64_t)turn * (COPIES_AT_ONCE + 1)) % copies);
@@ -151,7 +168,10 @@ static void send_notice(const struct steward *s, struct visitor *v, struct outbo
                                                    .manifest = s->head_hash,
                                                    .is_open = s->phase != PUBLIC_SEALS,
                                                    .sealed = v->has_seal ? s->head.round + 1 : 0,
-                                                   .opened = v->opened};
+                                                   .opened = v->opened,
+                                                   .delay = steward_delay(s),
+                                                   .mirrors = s->mirrors};
+    if (!s->has_head) m.guest_notice.manifest = (struct core_hash){0};
     if (guest) {
         m.guest_notice.standing = guest->standing;
         m.guest_notice.outcome = guest->outcome;
@@ -230,7 +250,8 @@ static enum core_err take_seal(struct steward *s, struct visitor *v, const struc
     if (!is_wanted || v->has_seal || standing == PUBLIC_EXCLUDED) return CORE_ERR_OK;
     if (!public_seal_is_signed(&seal, &s->job->run, m->round)) return CORE_ERR_BAD_SIGNATURE;
     seal.block = public_block_tag(&s->block_key, &e->block);
-    if (standing == PUBLIC_ON_TRIAL && !make_room_for_trial(s, seal.block)) return CORE_ERR_OK;
+    const bool has_room = s->trials < PUBLIC_TRIALS_MAX && public_owner_of(&s->state, &v->id);
+    if (standing == PUBLIC_ON_TRIAL && !has_room && !make_room_for_trial(s, seal.block)) return CORE_ERR_OK;
     v->seal = seal;
     v->has_seal = true;
     v->is_trial = standing == PUBLIC_ON_TRIAL;
@@ -284,6 +305,7 @@ enum core_err steward_take_guest_message(struct steward *s, const struct steward
         v->asks = 0;
     }
     if (v->asks++ >= ASKS_MOST) return CORE_ERR_LIMIT;
+    if (!s->has_head && e->message->type == MESSAGE_GUEST_ASK) send_notice(s, v, out);
     if (!s->has_head) return CORE_ERR_OK;
     switch (e->message->type) {
     case MESSAGE_GUEST_ASK: break;

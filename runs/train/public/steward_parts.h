@@ -1,5 +1,6 @@
 // Internals of a public run on a steward, for this folder's files only. steward.c has the design and the chain,
-// steward_reports.c the reports and their lists, steward_units.c the work on units, and steward_guests.c the guests.
+// steward_reports.c the reports and their lists, steward_units.c the work on units, and steward_guests.c the guests;
+// steward_differences.c deals with results that differ from a verdict.
 #ifndef RUNS_TRAIN_PUBLIC_STEWARD_PARTS_H
 #define RUNS_TRAIN_PUBLIC_STEWARD_PARTS_H
 
@@ -9,7 +10,8 @@
 enum {
     STEWARD_LISTS_MAX = 3 * PUBLIC_STEWARDS_MAX,  // reported ones, those of a proposal, and decided ones
     SUSPECT_OF_OWNER = 0,
-    SUSPECTS_OF_STEWARDS = 1,
+    SUSPECT_OF_SAMPLE = 1,
+    SUSPECTS_OF_STEWARDS = 2,
     SUSPECTS_OF_GUESTS = SUSPECTS_OF_STEWARDS + PUBLIC_STEWARDS_MAX,
     SUSPECTS_MAX = SUSPECTS_OF_GUESTS + 8,
 };
@@ -59,8 +61,8 @@ struct steward {
     enum core_err err;
     char why[PUBLIC_WHY_SIZE];
     const struct public_request *failing;  // the request that `err` is about
-    bool is_approved, has_inputs, has_block_key, has_news;
-    struct core_hash block_key;
+    bool is_approved, is_ended, has_inputs, has_block_key, has_news;
+    struct core_hash block_key, mirrors;
     struct public_request inputs;
     struct public_motion motion;
 
@@ -94,6 +96,13 @@ struct steward {
     struct public_verdict results[PUBLIC_VERDICTS_MAX - 1];  // of replays that wait for a verdict, ascending
     struct suspect suspects[SUSPECTS_MAX];
 
+    // ---- steward_differences.c ----
+    struct steward_difference differences[PUBLIC_STEWARDS_MAX];
+    struct public_request recheck;
+    struct public_verdict rechecked;  // the verdict for the unit that it computes again, ..
+    bool rechecks;                    // .. while it does
+    bool has_rechecked_own_unit;
+
     // ---- steward_guests.c ----
     struct visitor **visitors;  // ascending by id
     uint32_t visitor_count, visitor_room;
@@ -118,6 +127,21 @@ void steward_add_sources(const struct steward *s, struct public_work *work, cons
 // As public_request_ends, and notes a failure for the status.
 bool steward_request_ends(struct steward *s, struct public_request *request, const struct public_work_result *result);
 
+// Takes the key for address blocks, if that is one.
+void steward_take_block_key(struct steward *s, const struct core_hash *key, struct outbox *out);
+// A run that the council has ended before this steward got its inputs needs only empty rounds to take that vote.
+bool steward_only_ends(const struct steward *s);
+
+// ---- steward_status.c ----
+enum public_delay steward_delay(const struct steward *s);
+
+// ---- steward_differences.c ----
+// Notes the stewards whose results in the applied cut, or in their own reports for it, differ from its verdicts.
+void steward_find_differences(struct steward *s, const struct public_reports *cut);
+// Computes a unit again on the processor if this steward's result differs from its verdict.
+void steward_advance_recheck(struct steward *s, struct outbox *out);
+void steward_take_recheck(struct steward *s, const struct public_work_result *result);
+
 // ---- steward_reports.c ----
 void steward_drop_lists(struct steward *s);
 // Gets the lists of the reports, which live until the next event; the others are fetched.
@@ -141,15 +165,19 @@ void steward_note_holders(struct steward *s, const struct public_reports *report
 // Plans a replay if the run has counted another result; NULL: whichever it has counted.
 void steward_suspect(struct steward *s, uint32_t slot, uint64_t round, uint32_t unit,
                      const struct public_result *claimed);
+// Keeps the result of a replay for this steward's reports, if there is room.
+void steward_keep_result(struct steward *s, const struct public_verdict *result);
 void steward_take_unit_work(struct steward *s, const struct public_work_result *result);
 
 // ---- steward_guests.c ----
 // Drops the last round's seals, and the openings that nothing waits for.
 void steward_clear_visitors(struct steward *s);
+uint32_t steward_count_waiting(const struct steward *s);  // as in a report
 void steward_free_visitors(struct steward *s);
 // This peer's list for the phase, SEALS or OPENINGS. NO_MEMORY.
 CORE_MUST_USE enum core_err steward_make_list(const struct steward *s, enum public_phase phase,
                                               struct public_list *list);
+uint32_t steward_count_copies(const struct steward *s, uint32_t unit);  // linked guests that have opened it
 // Adds guests that have opened the agreed result of the unit as sources; `turn` chooses others.
 void steward_add_copies(const struct steward *s, struct public_work *work, uint32_t unit, uint32_t turn);
 enum core_err steward_take_guest_message(struct steward *s, const struct steward_event *e, struct outbox *out);

@@ -115,7 +115,8 @@ bool steward_has_reported(const struct steward *s)
 // A settling run keeps the pace of its rounds while an opening or a replay is outstanding.
 static uint64_t seals_due_ms(const struct steward *s)
 {
-    const uint64_t deadline_ms = s->phase_ms + s->spec.training.deadline_ms;
+    const bool is_idle = steward_only_ends(s) && s->motion.kind && !s->head.guests;
+    const uint64_t deadline_ms = s->phase_ms + (is_idle ? 0 : public_deadline_ms(&s->spec, &s->head));
     if (s->head.stage != PUBLIC_FINISHED) return deadline_ms;
     const bool has_business =
         s->result_count || s->motion.kind || count_reports(s) >= public_witnesses(&s->head.stewards);
@@ -167,6 +168,8 @@ static void sign_report(struct steward *s)
                                    .held = s->held,
                                    .time_ms = s->job->options->unix_ms + s->job->now_ms,
                                    .motion = s->motion,
+                                   .rules = s->spec.rules,
+                                   .waiting = steward_count_waiting(s),
                                    .result_count = s->result_count};
     memcpy(report.results, s->results, s->result_count * sizeof *s->results);
     if (s->phase == PUBLIC_CUT && s->has_own_result)
@@ -180,7 +183,7 @@ static void sign_report(struct steward *s)
 
 static void make_report(struct steward *s, struct outbox *out)
 {
-    if (steward_has_reported(s) || !s->has_block_key) return;
+    if (steward_has_reported(s) || !(s->has_block_key || s->is_ended)) return;
     const uint64_t due_ms = steward_report_due_ms(s);
     if (s->job->now_ms < due_ms)
         steward_wake(s, due_ms);
@@ -235,7 +238,7 @@ static void send_note(const struct steward *s, const struct core_id *to, struct 
 void steward_send_notes(struct steward *s, struct outbox *out)
 {
     const struct public_stewards *stewards = steward_colleagues(s);
-    const bool repeats = steward_has_reported(s) || !s->has_block_key;
+    const bool repeats = steward_has_reported(s) || !(s->has_block_key || s->is_ended);
     if (s->held != s->noted_held ? s->held != 0 : repeats && s->job->now_ms >= s->note_ms) {
         for (uint32_t i = 0; i < stewards->count; i++)
             if (i != steward_own_index(s)) send_note(s, &stewards->ids[i], out);
@@ -243,15 +246,6 @@ void steward_send_notes(struct steward *s, struct outbox *out)
     }
     s->noted_held = s->held;
     if (repeats) steward_wake(s, s->note_ms);
-}
-
-static void take_block_key(struct steward *s, const struct core_hash *key, struct outbox *out)
-{
-    const struct core_hash hash = hash_bytes(key->bytes, CORE_HASH_SIZE), record[2] = {s->job->run, *key};
-    if (s->has_block_key || !hash_equal(&hash, &s->spec.block_key_hash)) return;
-    s->block_key = *key;
-    s->has_block_key = s->has_news = true;
-    outbox_persist(out, RUN_PERSIST_ORDER, (struct slice){(const uint8_t *)record, sizeof record});
 }
 
 // Only a steward's first report for a height counts, so that it can't make the others fetch ever more lists.
@@ -262,7 +256,7 @@ enum core_err steward_take_note(struct steward *s, const struct core_id *from, c
     struct public_report report;
     if (index == steward_colleagues(s)->count || index == steward_own_index(s)) return CORE_ERR_OK;
     struct colleague *colleague = &s->colleagues[index];
-    take_block_key(s, &note->block_key, out);
+    steward_take_block_key(s, &note->block_key, out);
     if (hash_is_zero(&note->block_key) && s->has_block_key && chain_answers(s->job->chain, from, 1))
         send_note(s, from, out);
     if (note->round > colleague->held_round) colleague->held = 0;
@@ -275,7 +269,7 @@ enum core_err steward_take_note(struct steward *s, const struct core_id *from, c
     const enum core_err err =
         bytes.size > PUBLIC_REPORT_LIMIT ? CORE_ERR_TOO_LARGE : public_report_decode(bytes, &report);
     if (err) return err;
-    if (!id_equal(&report.steward, from) || !hash_equal(&report.run, &s->job->run)) return CORE_ERR_MALFORMED;
+    if (!id_equal(&report.steward, from) || !hash_equal(&report.run, &s->job->run) || report.rules != s->spec.rules) return CORE_ERR_MALFORMED;
     if (report.height <= colleague->report.height) return CORE_ERR_OK;
     keep_report(colleague, &report, bytes);
     for (const struct public_verdict *v = report.results; v < report.results + report.result_count; v++)

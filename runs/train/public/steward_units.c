@@ -21,7 +21,7 @@ static uint64_t bit(uint32_t unit)
 bool steward_awaits_own_unit(const struct steward *s)
 {
     const bool fails = s->inputs.failures || s->model.failures || s->train.failures;
-    return s->head.units && !s->has_own_result && !fails;
+    return s->head.units && !s->has_own_result && !fails && !steward_only_ends(s);
 }
 
 static void train_own_unit(struct steward *s, struct outbox *out)
@@ -73,14 +73,14 @@ static uint64_t holders_of(const struct steward *s, uint32_t unit)
     return holders;
 }
 
-// Homes send slowly, so one steward fetches each update from the guests, and the others get it from that one. If that
-// takes too long or fails, they ask the guests, too. False: it is too early to ask anybody.
+// Homes send slowly, so unless an update has a copy for each steward, one steward fetches it from the guests, and the
+// others get it from that one. If that takes too long or fails, they ask the guests, too. False: it is too early.
 static bool choose_sources(struct steward *s, uint32_t unit, struct public_work *work)
 {
     const uint32_t failures = s->updates[unit].failures,
                    first = (uint32_t)((unit + s->head.round) % s->head.stewards.count);
     const uint64_t holders = holders_of(s, unit), alone_ms = s->phase_ms + work->patience_ms;
-    const bool is_first = first == steward_own_index(s);
+    const bool is_first = first == steward_own_index(s) || steward_count_copies(s, unit) >= s->head.stewards.count;
     if (s->phase != PUBLIC_CUT || (holders && failures % 2 == is_first)) {
         steward_add_sources(s, work, NULL, failures ? UINT64_MAX : holders);
         return true;
@@ -160,14 +160,30 @@ static bool awaits_verdict(struct steward *s, const struct public_verdict *v)
     return public_case_find(&s->state, v->round, v->unit) || would_overturn(s, v->round, v->unit, &v->result);
 }
 
+// Only this steward can sign with its key, so nobody else knows its choice.
+static void draw_sample(struct steward *s)
+{
+    struct public_manifest opener;
+    uint64_t units = s->head.counted & ~bit(PUBLIC_STEWARDS_UNIT);
+    if (!units || !steward_manifest_at(s, s->head.round - 1, &opener) || !opener.is_vouched_only) return;
+    const struct core_sig secret = sign_make(s->job->options->key, "mycel sample v1", s->head_hash.bytes, CORE_HASH_SIZE);
+    struct reader r = reader_over(secret.bytes, sizeof secret.bytes);
+    const uint64_t count = (uint64_t)__builtin_popcountll(units);
+    const uint64_t drawn = read_u64(&r) % (PUBLIC_SAMPLE_ROUNDS * count);
+    if (drawn >= count) return;
+    for (uint64_t i = 0; i < drawn; i++) units &= units - 1;
+    steward_suspect(s, SUSPECT_OF_SAMPLE, opener.round, (uint32_t)__builtin_ctzll(units), NULL);
+}
+
 void steward_begin_units(struct steward *s)
 {
     uint32_t kept = 0;
-    s->has_model = s->has_own_result = s->has_sum = false;
+    s->has_model = s->has_own_result = s->has_sum = s->has_rechecked_own_unit = false;
     s->held = 0;
     for (uint32_t i = 0; i < s->result_count; i++)
         if (awaits_verdict(s, &s->results[i])) s->results[kept++] = s->results[i];
     s->result_count = kept;
+    draw_sample(s);
 }
 
 // The oldest challenge, since a wrong unit may be in the model; or the newest dispute, since old ones soon expire.
@@ -198,7 +214,7 @@ static bool choose_replay(const struct steward *s, struct public_verdict *chosen
     if (choose_suspect(s, SUSPECT_OF_OWNER, 1, chosen)) return true;
     if (s->result_count == PUBLIC_VERDICTS_MAX - 1) return false;
     if (choose_case(s, true, chosen) || (s->replays % 2 && choose_case(s, false, chosen))) return true;
-    return choose_suspect(s, SUSPECTS_OF_STEWARDS, SUSPECTS_MAX - SUSPECTS_OF_STEWARDS, chosen) ||
+    return choose_suspect(s, SUSPECT_OF_SAMPLE, SUSPECTS_MAX - SUSPECT_OF_SAMPLE, chosen) ||
            choose_case(s, false, chosen);
 }
 
@@ -212,6 +228,13 @@ static void start_replay(struct steward *s, struct outbox *out)
     steward_request(s, &s->replay, &work, (struct slice){0}, out);
 }
 
+void steward_keep_result(struct steward *s, const struct public_verdict *result)
+{
+    if (has_result(s, result->round, result->unit) || s->result_count == PUBLIC_VERDICTS_MAX - 1) return;
+    s->results[s->result_count++] = *result;
+    qsort(s->results, s->result_count, sizeof *s->results, public_verdict_compare);
+}
+
 static void take_replay(struct steward *s)
 {
     const struct public_verdict *v = &s->replayed;
@@ -223,9 +246,7 @@ static void take_replay(struct steward *s)
         s->owners_result = *v;
         s->has_owners_result = true;
     }
-    if (has_result(s, v->round, v->unit) || s->result_count == PUBLIC_VERDICTS_MAX - 1 || !awaits_verdict(s, v)) return;
-    s->results[s->result_count++] = *v;
-    qsort(s->results, s->result_count, sizeof *s->results, public_verdict_compare);
+    if (awaits_verdict(s, v)) steward_keep_result(s, v);
 }
 
 // ---- all of it ----
@@ -235,6 +256,7 @@ void steward_advance_units(struct steward *s, struct outbox *out)
     if (s->phase == PUBLIC_CUT) fetch_updates(s, agreed_units(s), s->round.agreed, out);
     if (!s->has_inputs) return;
     train_own_unit(s, out);
+    steward_advance_recheck(s, out);
     if (s->phase == PUBLIC_MANIFEST && public_manifest_steps(&s->next)) sum_updates(s, out);
     if (s->phase != PUBLIC_MANIFEST) start_replay(s, out);
 }
@@ -253,6 +275,7 @@ void steward_take_unit_work(struct steward *s, const struct public_work_result *
         s->replayed.result = unit.result;
         take_replay(s);
     }
+    steward_take_recheck(s, &unit);
     if (steward_request_ends(s, &s->sum, result) && !result->err) {
         public_manifest_set_step(&s->next, &result->object, result->model, result->held_out_loss);
         s->has_sum = true;

@@ -22,6 +22,9 @@ struct hyper_parameters {
     uint8_t bits;                      // bits of an update's element, 2 to 8
     float residual_decay;              // error feedback
     float outer_rate, outer_momentum;  // Nesterov; momentum 0 is plain descent
+    // Muon for the layers' matrices (llm/model/muon.h), which has a tag of its own in a description.
+    float muon_factor;  // their rate is the others' times this; 0: AdamW trains them, too
+    float muon_beta;
 };
 
 // CORE_ERR_OK, or USAGE with the reason in `why` (SETTING_WHY_SIZE bytes): which field, its value, its limits.

@@ -26,12 +26,17 @@ uint32_t schedule_ramp_steps(uint32_t steps)
     return most < KNOWN ? most : KNOWN;
 }
 
+double schedule_power(double base, uint64_t exponent)
+{
+    double power = 1;
+    for (; exponent; exponent >>= 1) {
+        if (exponent & 1) power *= base;
+        base *= base;
+    }
+    return power;
+}
+
 double schedule_bias_correction(float beta, uint64_t step)
 {
-    double power = 1, square = (double)beta;
-    for (; step; step >>= 1) {
-        if (step & 1) power *= square;
-        square *= square;
-    }
-    return 1 - power;
+    return 1 - schedule_power((double)beta, step);
 }

@@ -16,7 +16,9 @@ float schedule_ramp(float rate, uint32_t step, uint32_t steps, uint32_t ramp);
 // The value of `ramp` for a round with that many steps.
 uint32_t schedule_ramp_steps(uint32_t steps);
 
-// 1 - beta^step by repeated squaring in double, step >= 1.
+// By repeated squaring, from the lowest bit on.
+double schedule_power(double base, uint64_t exponent);
+// 1 - beta^step, step >= 1.
 double schedule_bias_correction(float beta, uint64_t step);
 
 #endif

@@ -109,7 +109,7 @@ static void the_largest_charter_and_link_fit(void **state)
     assert_int_equal(charter_decode((struct slice){bytes, charter_encode(&charter, bytes)}, &other), CORE_ERR_OK);
     assert_int_equal(roster_build(&revoked.roster, &other, (struct slice){0}), CORE_ERR_OK);
     revoked.roster.serial = 7;
-    const size_t length = public_link_encode(&charter.id, &revoked.roster, text);
+    const size_t length = public_link_encode(&charter.id, &revoked.roster, (struct slice){0}, text);
     assert_int_equal(public_link_decode(text, &link, why), CORE_ERR_OK);
     assert_true(hash_equal(&link.mesh, &charter.id) && link.roster.serial == 7 && link.roster.count == 16);
     assert_true(address_equal(&link.roster.stewards[15].addresses.items[1], &at.items[1]));

@@ -202,10 +202,10 @@ static bool parameters_of(const struct asking *a, const struct run_status *statu
 {
     const struct run_spec *spec = &a->run->spec;
     const bool taught = !untaught && model_choice_round(a->all->parts->runs, a->run, status, false, out);
-    if (taught && (out->round > 0 || !spec->has_base || spec->continues)) return true;
+    if (taught && (out->round > 0 || !run_spec_pretrained(spec) || spec->continues)) return true;
     *out = (struct model_choice){.base = spec->base, .config = *spec_model(spec)};
     out->config.adapter = (struct adapter){0};
-    return spec->has_base && !spec->continues;
+    return run_spec_pretrained(spec) && !spec->continues;
 }
 
 static void ask(struct asking *a)
@@ -216,7 +216,7 @@ static void ask(struct asking *a)
     const struct slice asked = {(const uint8_t *)question, strlen(question)};
     uint8_t bytes[ASK_BYTES + 64];
     struct writer w = writer_over(bytes, sizeof bytes);
-    const bool chat = a->run->spec.has_base;
+    const bool chat = run_spec_pretrained(&a->run->spec);
     if (chat) conversation_add(&w, (struct slice){(const uint8_t *)"user", 4}, asked);
     // Always takes the most probable token, so that changes are due to the run.
     struct generate_task task = {
@@ -282,7 +282,7 @@ static bool is_due(const struct asking *a, const struct run_status *status, bool
 static bool lacks_first(const struct asking *a)
 {
     const struct run_spec *spec = &a->run->spec;
-    return spec->has_base && !spec->continues && a->looked && (!a->run->asked || any_answer(first_answers(a), true));
+    return run_spec_pretrained(spec) && !spec->continues && a->looked && (!a->run->asked || any_answer(first_answers(a), true));
 }
 
 static void drop(struct asking **at)

@@ -34,14 +34,14 @@ static void a_model_file_starts_from_a_preset(void **state)
         "\xef\xbb\xbf# mine\npreset = baby\r\n  name=tiny-1 ; note\n\nlayers = 2\ntied = no\nnorm_epsilon = 1e-6";
     struct model_config config;
     char why[CONFIG_WHY_SIZE] = "";
-    assert_int_equal(config_parse(text, sizeof text - 1, &config, why), CORE_ERR_OK);
+    assert_int_equal(config_parse(text, sizeof text - 1, &config, (char[CONFIG_LINE_SIZE]){0}, why), CORE_ERR_OK);
     assert_string_equal(config.name, "tiny-1");
     assert_int_equal(config.layers, 2);
     assert_int_equal(config.width, 384);
     assert_false(config.tied);
     assert_true(config.norm_epsilon == 1e-6f);
     static const char old_mac[] = "# mine\rlayers = 3\r";
-    assert_int_equal(config_parse(old_mac, sizeof old_mac - 1, &config, why), CORE_ERR_OK);
+    assert_int_equal(config_parse(old_mac, sizeof old_mac - 1, &config, (char[CONFIG_LINE_SIZE]){0}, why), CORE_ERR_OK);
     assert_int_equal(config.layers, 3);
 }
 
@@ -70,7 +70,7 @@ static void a_wrong_model_file_is_explained(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct model_config config;
         char why[CONFIG_WHY_SIZE] = "";
-        assert_int_equal(config_parse(cases[i].text, strlen(cases[i].text), &config, why), CORE_ERR_USAGE);
+        assert_int_equal(config_parse(cases[i].text, strlen(cases[i].text), &config, (char[CONFIG_LINE_SIZE]){0}, why), CORE_ERR_USAGE);
         if (!strstr(why, cases[i].reason)) fail_msg("'%s' gave '%s'", cases[i].text, why);
     }
 }

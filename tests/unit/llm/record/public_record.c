@@ -87,7 +87,7 @@ static void export_with(const struct made *m, uint64_t shown_round)
         if (first == i) made_ok(record_write_object(&w, &m->objects[i].root, &m->objects[i].bytes, 1));
     }
     const uint32_t count = record_params_parts(t, m->weights[m->round], false, parts);
-    made_ok(record_write_latest(&w, &m->manifests[m->round].model.params, parts, count));
+    made_ok(record_write_latest(&w, RECORD_LATEST, &m->manifests[m->round].model.params, parts, count));
     made_ok(record_model_export(&model, EXPORT_GGUF, HIP_WEIGHT_TYPES,
                                 &(struct export_sink){begin_model, write_model, &w}, why));
     append(m, &m->record, a, &w);

@@ -272,7 +272,7 @@ static void motions_come_in_the_order_of_closing(void **state)
     const struct council_item *begun = opens(1, start(&mesh, 0x1e, &run));  // 3
     const struct council_item *stop = opens(1, (struct council_proposal){.act = COUNCIL_END, .object = run});  // 4
     adopt(replace(4, 5), 0xe);  // 5 and 6
-    assert_false(council_approves(job, &run, &serial) || council_motion_after(job, &run, 0, &m));
+    assert_false(council_approves(job, &run, &serial) || council_motion_after(job, &run, 0, UINT32_MAX, &m));
     assert_true(closes(begun, 0xe, 0, false) && council_approves(job, &run, &serial) && serial == 7);
     adopt(end, 0xe);  // 8 and 9, for another run
     assert_true(closes(opens(1, (struct council_proposal){.act = COUNCIL_BACK, .object = run}), 0, 0x6, false));
@@ -280,12 +280,12 @@ static void motions_come_in_the_order_of_closing(void **state)
     adopt((struct council_proposal){.act = COUNCIL_BACK, .object = run, .value = 3}, 0xe);
     assert_true(closes(stop, 0xe, 0, false));
 
-    assert_true(council_motion_after(job, &run, 0, &m) && m.act == COUNCIL_REPLACE && m.serial == 6);
+    assert_true(council_motion_after(job, &run, 0, UINT32_MAX, &m) && m.act == COUNCIL_REPLACE && m.serial == 6);
     assert_true(id_equal(&m.leaves, &keys[4].id) && id_equal(&m.joins, &keys[5].id));
-    assert_true(council_motion_after(job, &run, 6, &m) && m.act == COUNCIL_HONEST && m.serial == 13 && m.value == 200);
-    assert_true(council_motion_after(job, &run, 13, &m) && m.act == COUNCIL_BACK && m.serial == 15 && m.value == 3);
-    assert_true(council_motion_after(job, &run, 15, &m) && m.act == COUNCIL_END && m.serial == 16);
-    assert_false(council_motion_after(job, &run, 16, &m));
+    assert_true(council_motion_after(job, &run, 6, UINT32_MAX, &m) && m.act == COUNCIL_HONEST && m.serial == 13 && m.value == 200);
+    assert_true(council_motion_after(job, &run, 13, UINT32_MAX, &m) && m.act == COUNCIL_BACK && m.serial == 15 && m.value == 3);
+    assert_true(council_motion_after(job, &run, 15, UINT32_MAX, &m) && m.act == COUNCIL_END && m.serial == 16);
+    assert_false(council_motion_after(job, &run, 16, UINT32_MAX, &m));
 }
 
 // Another council stands for a run whose electorate is the founders.

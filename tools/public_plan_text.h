@@ -1,6 +1,6 @@
 // The plan of a public run (llm/record/public_plan.h) as text. One thread.
-#ifndef LLM_TOOLS_TRAIN_PUBLIC_PLAN_TEXT_H
-#define LLM_TOOLS_TRAIN_PUBLIC_PLAN_TEXT_H
+#ifndef TOOLS_PUBLIC_PLAN_TEXT_H
+#define TOOLS_PUBLIC_PLAN_TEXT_H
 
 #include <jansson.h>
 #include <stdio.h>

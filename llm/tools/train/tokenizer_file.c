@@ -1,0 +1,117 @@
+#include "llm/tools/train/tokenizer_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "llm/model/files/blank.h"
+#include "llm/model/files/error_text.h"
+#include "llm/model/files/hf_tokenizer.h"
+#include "llm/tools/hub/hub.h"
+#include "llm/tools/hub/name.h"
+#include "llm/tools/hub/transfer.h"
+#include "runs/ledger/record/folder.h"
+#include "tools/cli/client.h"
+
+enum { TEXT_MAX = 128 << 20, WHY_SIZE = TRANSFER_WHY_SIZE };
+
+// Hugging Face's tokenizer.json and tokenizer_config.json, of which the second may be empty.
+static enum core_err convert(const struct slice texts[2], struct gguf_writer *out, char *why)
+{
+    struct hf_tokenizer in = {.tokenizer = json_loadb((const char *)texts[0].data, texts[0].size, JSON_ALLOW_NUL, NULL)};
+    if (texts[1].size) in.settings = json_loadb((const char *)texts[1].data, texts[1].size, JSON_ALLOW_NUL, NULL);
+    enum core_err err = CORE_ERR_OK;
+    if (!json_is_object(in.tokenizer))
+        err = error_text_say(why, CORE_ERR_MALFORMED, "expected a GGUF file, or a tokenizer.json");
+    else if (texts[1].size && !json_is_object(in.settings))
+        err = error_text_say(why, CORE_ERR_MALFORMED, "its tokenizer_config.json is no JSON object");
+    else
+        err = hf_tokenizer_read(&in, hf_tokenizer_count(&in), out, why);
+    json_decref(in.tokenizer);
+    json_decref(in.settings);
+    return err;
+}
+
+static enum core_err read_from_hub(struct call *call, const char *word, struct gguf_writer *out, char *why)
+{
+    static const char *const files[2] = {"tokenizer.json", "tokenizer_config.json"};
+    struct hub_name name;
+    struct transfer *transfer = NULL;
+    char *texts[2] = {0};
+    struct slice slices[2] = {{0}};
+    if (!hub_name_read(word, &name)) return error_text_say(why, CORE_ERR_USAGE, "expected hf:OWNER/NAME");
+    if (hub_is_offline())
+        return error_text_say(why, CORE_ERR_UNREACHABLE, "HF_HUB_OFFLINE forbids asking the hub, so name a file");
+    enum core_err err = transfer_open(&transfer, &call->out, why);
+    for (int i = 0; i < 2 && !err; i++) {
+        char path[TRANSFER_URL_SIZE / 2];
+        (void)snprintf(path, sizeof path, "%s/resolve/main/%s", name.repo, files[i]);
+        err = transfer_text(transfer, path, TEXT_MAX, &texts[i], why);
+        if (!err) slices[i] = (struct slice){(const uint8_t *)texts[i], strlen(texts[i])};
+        if (i && err == CORE_ERR_NOT_FOUND) err = CORE_ERR_OK;
+    }
+    if (!err) err = convert(slices, out, why);
+    free(texts[0]);
+    free(texts[1]);
+    transfer_close(transfer);
+    return err;
+}
+
+static enum core_err map_file(const char *path, struct slice *bytes)
+{
+    const int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (file < 0) return core_error_from_errno(errno);
+    const enum core_err err = record_file_read(file, UINT64_MAX, bytes);
+    close(file);
+    return err;
+}
+
+// A path in the folder of `beside`, unless `name` is absolute.
+static void join_beside(const char *beside, const char *name, char out[PATH_MAX])
+{
+    const char *slash = name[0] == '/' ? NULL : strrchr(beside, '/');
+    (void)snprintf(out, PATH_MAX, "%.*s%s", slash ? (int)(slash + 1 - beside) : 0, beside, name);
+}
+
+static enum core_err read_from_file(char path[PATH_MAX], struct gguf_writer *out, char *why)
+{
+    struct slice texts[2] = {{0}};
+    struct stat st;
+    char settings[PATH_MAX];
+    if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
+        (void)snprintf(path + strlen(path), PATH_MAX - strlen(path), "/tokenizer.json");
+    enum core_err err = map_file(path, &texts[0]);
+    if (err) return error_text_say(why, err, "%.150s can't be read: %s", path, core_error_text(err));
+    if (texts[0].size > 4 && memcmp(texts[0].data, "GGUF", 4) == 0) {
+        struct gguf *keys = NULL;
+        err = gguf_open(&keys, texts[0], why);
+        if (!err) blank_put_tokenizer(keys, out);
+        gguf_close(keys);
+    } else {
+        join_beside(path, "tokenizer_config.json", settings);
+        err = map_file(settings, &texts[1]);
+        if (!err || err == CORE_ERR_NOT_FOUND) err = convert(texts, out, why);
+    }
+    record_file_free(texts[0]);
+    record_file_free(texts[1]);
+    return err;
+}
+
+int tokenizer_file_read(struct call *call, const char *name, const char *model_file, struct writer *out)
+{
+    struct gguf_writer keys = {0};
+    char why[WHY_SIZE] = "";
+    char path[PATH_MAX];
+    join_beside(model_file, name, path);
+    enum core_err err = hub_name_is(name) ? read_from_hub(call, name, &keys, why) : read_from_file(path, &keys, why);
+    if (!err) err = gguf_write_head(&keys, stream_writer_keep, out);
+    gguf_writer_free(&keys);
+    if (!err) return 0;
+    output_error(&call->out, core_error_name(err), "cannot use the tokenizer %s: %s", name,
+                 why[0] ? why : core_error_text(err));
+    return core_error_exit(err);
+}
