@@ -220,6 +220,7 @@ void crowd_send(struct crowd *c, struct crowd_peer *from, struct crowd_peer *to,
                                   .wire = wire_make(&sent)};
     free((void *)(uintptr_t)falsified);
     from->round_bytes += e.wire->size;
+    from->sent_bytes += e.wire->size;
     to->round_bytes += e.wire->size;
     timeline_add(&c->timeline, *last_ms, &e);
 }
@@ -301,6 +302,15 @@ static void release_event(const struct crowd_event *e)
     if (e->kind == CROWD_MESSAGE || e->kind == CROWD_CAST) wire_release(e->wire);
 }
 
+static void describe_shards(struct crowd *c)
+{
+    enum { UNIT_BYTES = 4 * 16 * 1024 * 50 };  // 50 steps of the preset 135m
+    struct data_shards *shards = spec_shards(&c->spec.training);
+    shards->bytes = UINT64_C(2000000000000);
+    shards->count = (uint32_t)(shards->bytes / DATA_SHARD_BYTES);
+    data_shards_plan(shards, (uint64_t)public_vouched_units(c->options.guests) * UNIT_BYTES);
+}
+
 static void describe_run(struct crowd *c)
 {
     struct run_spec *t = &c->spec.training;
@@ -326,7 +336,9 @@ static void describe_run(struct crowd *c)
     c->spec.stewards.count = CROWD_STEWARDS;
     for (uint32_t i = 0; i < CROWD_STEWARDS; i++) c->spec.stewards.ids[i] = c->peers[i]->key.id;
     public_stewards_sort(&c->spec.stewards);
-    c->spec.honest = c->options.guests;
+    c->spec.honest = c->options.scenario->pairs ? 0 : c->options.guests;
+    c->spec.rules = c->options.scenario->has_rules_of_2_0 ? PUBLIC_RULES_2_0 : PUBLIC_RULES_2_1;
+    if (c->options.scenario->has_shards) describe_shards(c);
     c->spec.copies = c->options.copies;
     public_spec_plan_waits(&c->spec);
     struct writer w = writer_over(c->description, sizeof c->description);
@@ -342,7 +354,7 @@ static bool is_over(const struct crowd *c)
     for (uint32_t i = 0; i < CROWD_SEATS; i++) {
         const struct crowd_peer *p = c->peers[i];
         const bool is_steward = public_steward_index(&crowd_head(c)->stewards, &p->key.id) < CROWD_STEWARDS;
-        if (is_steward && !p->is_liar && (!p->job || steward_status(p->job).wait != STEWARD_IS_IDLE)) return false;
+        if (is_steward && !p->is_liar && !p->has_left && (!p->job || steward_status(p->job).wait != STEWARD_IS_IDLE)) return false;
     }
     return true;
 }
@@ -403,6 +415,7 @@ void crowd_run(const struct crowd_options *options, struct crowd_report *report)
     for (uint32_t i = 0; i < CROWD_STEWARDS; i++) crowd_steward_start(c, c->peers[i]);
     for (uint32_t i = 0; i < options->guests; i++) crowd_guest_join(c);
     crowd_cheats_start(c);
+    if (c->options.scenario->pairs) crowd_council_vouch(c);
     crowd_faults_start(c);
     struct crowd_event e;
     while (!report->failed && !is_over(c) && timeline_take(&c->timeline, &c->now_ms, &e)) {

@@ -11,7 +11,8 @@
 //   6. Only a sealed result that is right, or counted and not refuted, earns credit, and a unit at most its tokens.
 //   7. Every verdict is right, and the run goes back, stops or changes its stewards only by a proof or a vote.
 //   8. Nine rounds in ten sum a unit, no replay delays one, and the run finishes.
-//   9. The run's state and each peer's work in progress stay bounded.
+//   9. The run's state and each peer's work in progress stay bounded, and a guest keeps at most 200 MB of a corpus.
+//  10. The final model has no wrong unit whose keys are all excluded.
 #ifndef BENCH_SIM_PEERS_CROWD_H
 #define BENCH_SIM_PEERS_CROWD_H
 
@@ -40,12 +41,16 @@ struct crowd_report {
     uint64_t rounds, summing_rounds;  // that had units, and those among them that summed one
     uint64_t units;                   // in the final model
     uint64_t wrong_units;             // summed, whether they became void or not
+    uint64_t lasting_wrong_units;     // in the final model
     double expected_wrong_units;      // public_wrong_chance of each round, with its honest and punctual copies
     uint64_t void_rounds, verdicts, excluded;
     uint64_t credit, cheats_credit;  // in tokens
     // Bytes that honest guests sent and received in a round, without their first download.
     uint64_t guest_rounds, guest_bytes, guest_bytes_most;
     uint64_t state_bytes_most;
+    uint64_t steward_rounds, steward_bytes;  // that honest stewards sent, once all guests have had time to download
+    uint64_t missed_seals;                   // rounds without the seal of a counted, honest guest that was there
+    uint64_t kept_bytes_most;                // of the corpus, by a guest
 };
 
 void crowd_run(const struct crowd_options *options, struct crowd_report *report);

@@ -107,6 +107,10 @@ static enum trick choose_trick(struct crowd *c, const struct crowd_peer *p, cons
     const enum crowd_attack attack = c->options.scenario->attack;
     if (!known || known->standing != PUBLIC_COUNTED || attack == CROWD_TAKES_PLACES || crowd_head(c)->units < 2)
         return TRICK_LEAK;
+    // A pair tries its luck now and then. In odd seeds it tries only once, so that a success may stay hidden.
+    const uint64_t round = c->watch.round;
+    const bool has_stopped = c->options.seed % 2 && round > 3 * p->pair + 2;
+    if (p->pair) return round % 3 == 2 && round >= 3 * p->pair && !has_stopped ? TRICK_COLLUDE : TRICK_LEAK;
     // Half of the colluders renew their places in each round, so that the others can cover all units.
     if (attack == CROWD_COLLUDES) return (p->index + c->watch.round) % 2 ? TRICK_LEAK : TRICK_COLLUDE;
     if (known->punctual_round + PUBLIC_LAPSE_ROUNDS <= c->watch.round) return TRICK_LEAK;
@@ -141,6 +145,8 @@ static void seal_round(struct crowd *c, struct crowd_peer *p, uint32_t *dealt)
         const uint32_t some = crowd_chance(c, all_stewards);
         seal_result(c, p, some, PUBLIC_STEWARDS_UNIT, true);
         seal_result(c, p, all_stewards & ~some, PUBLIC_STEWARDS_UNIT, false);
+    } else if (p->pair) {
+        seal_result(c, p, all_stewards, 1 + p->pair % (crowd_head(c)->units - 1), false);
     } else {
         seal_result(c, p, all_stewards, 1 + (*dealt)++ % (crowd_head(c)->units - 1), false);
     }

@@ -57,6 +57,11 @@ static void take_report(void *context, uint64_t index, const void *result)
     sum->summing_rounds += r->summing_rounds;
     sum->units += r->units;
     sum->wrong_units += r->wrong_units;
+    sum->lasting_wrong_units += r->lasting_wrong_units;
+    sum->steward_rounds += r->steward_rounds;
+    sum->steward_bytes += r->steward_bytes;
+    sum->missed_seals += r->missed_seals;
+    if (r->kept_bytes_most > sum->kept_bytes_most) sum->kept_bytes_most = r->kept_bytes_most;
     sum->expected_wrong_units += r->expected_wrong_units;
     sum->void_rounds += r->void_rounds;
     sum->verdicts += r->verdicts;
@@ -89,8 +94,11 @@ static void print_series(const struct crowd_series *s)
         "  %llu of %llu rounds sum a unit, and %llu are void; %.1f units a round, %.1f an hour; a run takes %.1f h\n",
         (unsigned long long)r->summing_rounds, (unsigned long long)r->rounds, (unsigned long long)r->void_rounds,
         ratio(r->units, r->rounds), units_an_hour(r), ratio(r->took_ms, s->seeds) / 3600000);
-    printf("  %llu wrong units without an honest copy were summed; the formula expects at worst %.3g\n",
-           (unsigned long long)r->wrong_units, r->expected_wrong_units);
+    printf("  %llu wrong units without an honest copy were summed, and %llu stay; the formula expects at worst %.3g\n",
+           (unsigned long long)r->wrong_units, (unsigned long long)r->lasting_wrong_units, r->expected_wrong_units);
+    printf("  a steward sends %.3g MB a round; honest guests miss %llu seals, and keep at most %.0f MB of shards\n",
+           ratio(r->steward_bytes, r->steward_rounds) / 1e6, (unsigned long long)r->missed_seals,
+           (double)r->kept_bytes_most / 1e6);
     printf("  %llu replays, %llu keys excluded; false keys have %.1f %% of the credit\n",
            (unsigned long long)r->verdicts, (unsigned long long)r->excluded, 100 * ratio(r->cheats_credit, r->credit));
     printf("  a guest moves %.1f MB a round, at most %.1f MB; the state has at most %.1f kB\n",
@@ -116,6 +124,10 @@ static void print_series_json(const char *name, const struct crowd_series *s)
         {"void_rounds", r->void_rounds},
         {"units", r->units},
         {"wrong_units", r->wrong_units},
+        {"lasting_wrong_units", r->lasting_wrong_units},
+        {"steward_bytes_mean", r->steward_rounds ? r->steward_bytes / r->steward_rounds : 0},
+        {"missed_seals", r->missed_seals},
+        {"kept_bytes_most", r->kept_bytes_most},
         {"replays", r->verdicts},
         {"excluded", r->excluded},
         {"credit", r->credit},
@@ -189,7 +201,7 @@ static const char *parse_arguments(int argc, char **argv, struct crowd_arguments
         {"--guests", is_scripted ? guests : 0, is_scripted ? guests : PUBLIC_PLACES, &guests},
         {"--cheats", 0, 20000, &cheats},
         {"--rounds", is_scripted ? rounds : 1, 10000, &rounds},
-        {"--copies", 1, PUBLIC_PLACES, &copies},
+        {"--copies", 0, PUBLIC_PLACES, &copies},
         {"--seed", 0, UINT64_MAX, &a->options.seed},
         {"--seeds", 1, 1000000, &a->seeds},
         {"--jobs", 1, JOBS_WORKERS_MAX, &a->jobs},

@@ -5,6 +5,7 @@
 
 #include "bench/sim/peers/crowd_world.h"
 #include "core/check.h"
+#include "llm/jobs/train/model_spec.h"
 #include "runs/train/public/public_route.h"
 
 enum {
@@ -12,7 +13,10 @@ enum {
     // Bytes a millisecond: a home sends 20 Mbit/s and receives 100, and a steward has 1,000.
     HOME_UP = 2500,
     HOME_DOWN = 12500,
+    SLOW_DOWN = 1500,
     STEWARD_LINE = 125000,
+    MIRROR_LAG_MS = 20000,
+    KEPT_MOST = 200000000,  // bytes of a corpus
     SILENT_SOURCE_MS = 10000,  // until a fetch gives up on a linked source that sends nothing
     STEWARD_TRAIN_MS = 200000,
     SUM_MS = 10000,
@@ -23,6 +27,7 @@ enum {
 struct crowd_task {
     struct crowd_task *next;
     uint32_t number;
+    uint64_t mirror_until_ms;
     bool is_done;  // `result` is complete when the task is due
     struct public_work work;
     struct public_work_result result;
@@ -111,6 +116,8 @@ static void drop_old(struct crowd *c, struct crowd_peer *p, uint64_t round)
             free(t);
         }
     }
+    while (p->shard_from < p->shard_end && data_shards_last_round(spec_shards(&c->spec.training), p->shard_from) < round)
+        p->shard_from++;
     for (uint32_t i = 0; p->role == CROWD_STEWARD && i < c->object_count; i++) {
         struct crowd_object *o = c->objects[i];
         if (o->is_kept || o->round + (o->kind == CROWD_MODEL ? PUBLIC_KEPT_ROUNDS - 1 : 1) >= round) continue;
@@ -134,6 +141,12 @@ static bool delivers(const struct crowd *c, const struct crowd_peer *source, con
     return !is_refused && crowd_liars_deliver(c);
 }
 
+static uint64_t receiving_ms(const struct crowd *c, const struct crowd_peer *to, uint64_t bytes)
+{
+    if (to->role == CROWD_STEWARD) return 0;
+    return bytes / (c->options.scenario->has_slow_lines && to->index % 4 ? SLOW_DOWN : HOME_DOWN);
+}
+
 // Objects leave a peer one after the other. Stewards serve each other before their guests.
 static uint64_t transfer_ms(struct crowd *c, struct crowd_peer *from, struct crowd_peer *to, uint64_t bytes)
 {
@@ -141,8 +154,9 @@ static uint64_t transfer_ms(struct crowd *c, struct crowd_peer *from, struct cro
     if (*line_ms < c->now_ms) *line_ms = c->now_ms;
     *line_ms += bytes / (from->role == CROWD_STEWARD ? STEWARD_LINE : HOME_UP);
     from->round_bytes += bytes;
+    from->sent_bytes += bytes;
     to->round_bytes += bytes;
-    const uint64_t sent_ms = *line_ms - c->now_ms, received_ms = to->role == CROWD_STEWARD ? 0 : bytes / HOME_DOWN;
+    const uint64_t sent_ms = *line_ms - c->now_ms, received_ms = receiving_ms(c, to, bytes);
     return 100 + (sent_ms > received_ms ? sent_ms : received_ms);
 }
 
@@ -185,6 +199,41 @@ static uint64_t fetch_from_stewards(struct crowd *c, struct crowd_peer *p, struc
     return t->source ? transfer_ms(c, t->source, p, bytes) : end_task(t, CORE_ERR_TIMED_OUT, SILENT_SOURCE_MS);
 }
 
+// A guest asks its mirror first. One that stalls it takes all the time that the request allows.
+static uint64_t fetch_published(struct crowd *c, struct crowd_peer *p, struct crowd_task *t,
+                                const struct core_hash *root, uint64_t bytes)
+{
+    const uint32_t mirror = c->options.scenario->mirror;
+    const uint64_t left_ms = t->mirror_until_ms > c->now_ms ? t->mirror_until_ms - c->now_ms : 0;
+    const uint64_t ms = MIRROR_LAG_MS + receiving_ms(c, p, bytes);
+    if (!mirror || p->job) return fetch_from_stewards(c, p, t, root, bytes);
+    const bool is_stalled = mirror > 1 && p->index % mirror == 0;
+    if (is_stalled || (bytes < MODEL_BYTES && ms > left_ms)) {
+        t->mirror_until_ms = 0;
+        return left_ms + fetch_from_stewards(c, p, t, root, bytes);
+    }
+    p->round_bytes += bytes;
+    t->source = p;
+    return ms;
+}
+
+// A guest gets the round's shards and those ahead. Returns the time for the former.
+static uint64_t fetch_shards(struct crowd *c, struct crowd_peer *p, uint64_t round)
+{
+    const struct data_shards *shards = spec_shards(&c->spec.training);
+    if (!shards->count || p->job) return 0;
+    const uint64_t first = data_shards_first(shards, round);
+    if (p->shard_end < first) p->shard_from = p->shard_end = first;
+    const uint64_t missing = first + shards->width > p->shard_end ? first + shards->width - p->shard_end : 0;
+    p->round_bytes += (data_shards_end(shards, round) - p->shard_end) * DATA_SHARD_BYTES;
+    p->shard_end = data_shards_end(shards, round);
+    const uint64_t kept = (p->shard_end - p->shard_from) * DATA_SHARD_BYTES + DATA_SHARDS_HELD_OUT +
+                          (uint64_t)shards->count * CORE_HASH_SIZE;
+    if (kept > c->report->kept_bytes_most) c->report->kept_bytes_most = kept;
+    if (kept > KEPT_MOST || kept > data_shards_kept_bytes(shards)) crowd_fail(c, "guest %u keeps too much", p->index);
+    return receiving_ms(c, p, missing * DATA_SHARD_BYTES);
+}
+
 // ---- models ----
 
 struct route_context {
@@ -220,13 +269,13 @@ static uint64_t approach_model(struct crowd *c, struct crowd_peer *p, struct cro
         public_route_next(&history, route_has, t->work.round, p->job && is_old ? UINT64_MAX : GUEST_STEPS_MOST, &at);
     t->arrives_kind = CROWD_MODEL;
     t->arrives = m->model.params;
-    if (move == PUBLIC_MOVE_WHOLE) return fetch_from_stewards(c, p, t, &t->arrives, MODEL_BYTES);
+    if (move == PUBLIC_MOVE_WHOLE) return fetch_published(c, p, t, &t->arrives, MODEL_BYTES);
     check(move == PUBLIC_MOVE_STEP && route_manifest(&r, at - 1, m));
     const struct core_hash before = m->model.params;
     check(route_has(&r, &m->model) && route_manifest(&r, at, m));
     t->arrives = crowd_stepped(&before, &m->step);
     if (!hash_equal(&t->arrives, &m->model.params)) crowd_fail(c, "the route of peer %u misses its model", p->index);
-    if (!holds_object(c, p, &m->step)) return fetch_from_stewards(c, p, t, &m->step, CROWD_PARAMETERS);
+    if (!holds_object(c, p, &m->step)) return fetch_published(c, p, t, &m->step, CROWD_PARAMETERS);
     t->source = p;
     return 1000;
 }
@@ -235,7 +284,7 @@ static uint64_t train_unit(struct crowd *c, struct crowd_peer *p, struct crowd_t
 {
     if (t->work.unit >= m->units) crowd_fail(c, "peer %u trains a unit that its round lacks", p->index);
     t->result.result = crowd_true_result(m, t->work.unit);
-    if (p->is_faulty) t->result.result.update = crowd_hash("fault", &t->result.result.update, p->index, 0);
+    if (p->is_faulty && !t->work.is_on_processor) t->result.result.update = crowd_hash("fault", &t->result.result.update, p->index, 0);
     if (!t->work.is_replay) store_object(c, p, &t->result.result.update, CROWD_UPDATE, m->round);
     p->has_trained = true;
     return end_task(t, CORE_ERR_OK, p->job ? STEWARD_TRAIN_MS + crowd_chance(c, 20000) : p->train_ms);
@@ -279,7 +328,7 @@ static uint64_t advance_task(struct crowd *c, struct crowd_peer *p, struct crowd
     struct public_manifest m;
     const uint64_t ms = approach_model(c, p, t, &m);
     if (ms) return ms;
-    if (w->kind == PUBLIC_WORK_MODEL) return end_task(t, CORE_ERR_OK, 1);
+    if (w->kind == PUBLIC_WORK_MODEL) return end_task(t, CORE_ERR_OK, 1 + fetch_shards(c, p, w->round));
     return w->kind == PUBLIC_WORK_TRAIN ? train_unit(c, p, t, &m) : sum_updates(c, p, t, &m);
 }
 
@@ -301,6 +350,7 @@ void crowd_work(struct crowd *c, struct crowd_peer *p, struct slice request)
     }
     if (p->is_resting) crowd_fail(c, "the resting guest %u requests work", p->index);
     t->number = ++c->task_numbers;
+    t->mirror_until_ms = c->now_ms + t->work.patience_ms;
     t->result.serial = t->work.serial;
     t->next = p->tasks;
     p->tasks = t;

@@ -145,6 +145,27 @@ void crowd_council_adopt(struct crowd *c, struct public_motion motion)
     for (uint32_t i = 0; i < CROWD_SEATS; i++) crowd_call(c, crowd_council_tell, c->peers[i], crowd_chance(c, 5000));
 }
 
+static int by_guest(const void *a, const void *b)
+{
+    return id_compare(&((const struct public_vouch *)a)->guest, &((const struct public_vouch *)b)->guest);
+}
+
+void crowd_council_vouch(struct crowd *c)
+{
+    struct public_motion motion = {.kind = PUBLIC_SET_VOUCHES};
+    struct public_vouches *v = &motion.vouches;
+    uint32_t conspirators = 2 * c->options.scenario->pairs;
+    for (uint32_t i = CROWD_SEATS; i < c->peer_count && v->count < PUBLIC_VOUCHED_MAX; i++) {
+        struct crowd_peer *p = c->peers[i];
+        if (p->role == CROWD_CHEAT && !conspirators) continue;
+        if (p->role == CROWD_CHEAT) p->pair = (--conspirators / 2) + 1;
+        if (p->pair) p->block = c->blocks++;
+        v->items[v->count++] = (struct public_vouch){p->key.id, i};
+    }
+    qsort(v->items, v->count, sizeof *v->items, by_guest);
+    crowd_council_adopt(c, motion);
+}
+
 // Is the message one that the daemon gives to the run as an event?
 static bool is_for_driver(const struct crowd_peer *from, const struct message *m)
 {

@@ -181,8 +181,38 @@ static void full_end(struct crowd *c)
         crowd_fail(c, "honest guests stay locked out");
 }
 
+// ---- a steward whose GPU computes wrongly ----
+
+enum { FAULTY_STEWARD = 2 };
+
+static void differs_round(struct crowd *c, const struct public_manifest *m)
+{
+    c->peers[FAULTY_STEWARD]->is_faulty = m->round >= 3;
+    if (m->round != 3) return;
+    crowd_peer_leave(c, c->peers[FAULTY_STEWARD + 1]);  // so that each quorum needs it
+    crowd_peer_leave(c, c->peers[FAULTY_STEWARD + 2]);
+}
+
+static void differs_end(struct crowd *c)
+{
+    const struct public_stewards *stewards = &crowd_head(c)->stewards;
+    for (uint32_t i = 0; i < CROWD_STEWARDS; i++) {
+        for (uint32_t k = 0; c->peers[i]->job && k < stewards->count; k++) {
+            const bool is_named = steward_status(c->peers[i]->job).differences[k].round > 0;
+            if (is_named != id_equal(&stewards->ids[k], &c->peers[FAULTY_STEWARD]->key.id))
+                crowd_fail(c, "steward %u doesn't name exactly the steward that differs", i);
+        }
+    }
+}
+
 const struct crowd_scenario crowd_scenarios[] = {
     {"attack", 2, 1000, 3000, 40, CROWD_COPIES, .has_faults = true, .has_turnover = true},
+    {"2.0", 2, 60, 180, 40, 3, .has_faults = true, .has_turnover = true, .has_rules_of_2_0 = true},
+    {"slow", 2, 60, 180, 20, 0, .has_faults = true, .has_slow_lines = true},
+    {"stall", 2, 60, 180, 20, 0, .mirror = 3},
+    {"mirror", 0, 200, 0, 20, 0, .mirror = 1},
+    {"vouched", 2, 10, 30, 40, 0, .has_faults = true, .has_shards = true, .pairs = 1},
+    {"differs", 0, 20, 0, 10, 0, .round_began = differs_round, .ended = differs_end},
     {"thin", 2, 60, 180, 40, 3, .has_faults = true, .has_turnover = true},
     {"formula", 0, 100, 300, 40, 3, .attack = CROWD_COLLUDES},
     {"bytes", 0, 1000, 0, 20, CROWD_COPIES, .has_turnover = true},

@@ -9,6 +9,7 @@
 enum {
     // A quorum of 5 in 7 leaves out two stewards, so it has one of any three.
     ENOUGH_STEWARDS = 3,
+    SETTLED_ROUND = 6,
     DECISION_MS = 180000,  // at most, with silent proposers
     CLOCK_SLACK_MS = 4 * CROWD_ROUND_MS,
     ROUNDS_TIMES = 30,  // of the rounds that the run wants: beyond them it never ends
@@ -185,9 +186,10 @@ static void watch_overturned(void *context, uint64_t round, uint32_t unit)
 static void watch_excluded(void *context, const struct core_id *id, uint64_t round, uint32_t unit)
 {
     struct crowd *c = context;
-    const struct crowd_peer *p = crowd_peer_find(c, id);
+    struct crowd_peer *p = crowd_peer_find(c, id);
     const struct crowd_copy *copy = p ? find_copy(p, round) : NULL;
     c->report->excluded++;
+    if (p) p->was_excluded = true;
     if (!copy || !copy->is_wrong)
         crowd_fail(c, "a guest is excluded for unit %u of round %llu without a wrong result", unit, number(round));
 }
@@ -228,7 +230,7 @@ static void check_state(struct crowd *c, const struct public_manifest *m)
     if (w.size > c->report->state_bytes_most) c->report->state_bytes_most = w.size;
     const uint32_t claims_most = (PUBLIC_LATE_ROUNDS + 1) * PUBLIC_PLACES + 2 * PUBLIC_CASE_CLAIMS * s->case_count;
     if (w.size > PUBLIC_STATE_LIMIT || s->guest_count > PUBLIC_GUESTS_MAX || s->claim_count > claims_most ||
-        s->case_count > PUBLIC_CHALLENGES_MOST + (PUBLIC_LATE_ROUNDS + 1) * PUBLIC_UNITS_MAX)
+        s->case_count > PUBLIC_CHALLENGES_MOST + (m->rules ? m->model.units : 0) + (PUBLIC_LATE_ROUNDS + 1) * PUBLIC_UNITS_MAX)
         crowd_fail(c, "the state of round %llu is beyond its bounds", number(m->round));
     for (uint32_t i = 0; i < s->guest_count; i++) {
         const struct crowd_peer *p = crowd_peer_find(c, &s->guests[i].id);
@@ -294,7 +296,7 @@ static void check_units(struct crowd *c, struct crowd_round *last, struct crowd_
     c->report->wrong_units += (uint64_t)__builtin_popcountll(last->wrong);
     c->report->rounds += last->manifest.units > 0;
     c->report->summing_rounds += count > 0;
-    if (last->manifest.units)
+    if (last->manifest.units && !last->manifest.is_vouched_only)
         c->report->expected_wrong_units += public_wrong_chance(last->manifest.units, last->punctual);
 
     const struct crowd_round *from = m->back_round == PUBLIC_NO_ROUND ? last : c->watch.rounds[m->back_round];
@@ -335,9 +337,17 @@ static void check_course(struct crowd *c, const struct public_manifest *last, co
 
 static void count_bytes(struct crowd *c, bool had_units)
 {
+    for (struct crowd_peer **p = c->peers; p < c->peers + CROWD_STEWARDS; p++) {
+        const bool counts = had_units && c->watch.round > SETTLED_ROUND && !(*p)->is_liar;
+        c->report->steward_rounds += counts;
+        c->report->steward_bytes += counts ? (*p)->sent_bytes : 0;
+        (*p)->sent_bytes = 0;
+    }
     for (uint32_t i = CROWD_SEATS; i < c->peer_count; i++) {
         struct crowd_peer *p = c->peers[i];
         if (p->is_measured && had_units) {
+            const struct crowd_copy *copy = find_copy(p, c->watch.round - 1);
+            c->report->missed_seals += p->role == CROWD_GUEST && !(copy && copy->has_sent_seal);
             c->report->guest_rounds++;
             c->report->guest_bytes += p->round_bytes;
             if (p->round_bytes > c->report->guest_bytes_most) c->report->guest_bytes_most = p->round_bytes;
@@ -473,6 +483,28 @@ void crowd_watch_decision(struct crowd *c, const struct crowd_peer *p, uint64_t 
     crowd_faults_decided(c);
 }
 
+// Of the keys that have sealed a wrong result for it, is one still not excluded?
+static bool has_backer(const struct crowd *c, uint64_t round, uint32_t unit)
+{
+    for (uint32_t i = CROWD_SEATS; i < c->peer_count; i++) {
+        const struct crowd_copy *copy = find_copy(c->peers[i], round);
+        if (copy && copy->is_wrong && copy->unit == unit && !c->peers[i]->was_excluded) return true;
+    }
+    return false;
+}
+
+static void count_lasting(struct crowd *c, uint64_t round)
+{
+    const struct crowd_round *r = c->watch.rounds[round];
+    const bool is_result = public_manifest_is_result(crowd_head(c));
+    for (uint32_t unit = 0; unit < r->manifest.units && !r->is_void; unit++) {
+        if (!(r->wrong >> unit & 1)) continue;
+        c->report->lasting_wrong_units++;
+        if (c->spec.rules && is_result && !has_backer(c, round, unit))
+            crowd_fail(c, "the run is done with a wrong unit of excluded keys in round %llu", number(round));
+    }
+}
+
 void crowd_watch_end(struct crowd *c)
 {
     const struct crowd_round *end = c->watch.rounds[c->watch.round];
@@ -482,6 +514,7 @@ void crowd_watch_end(struct crowd *c)
     for (uint64_t round = 0; round < c->watch.round; round++) {
         const struct crowd_round *r = c->watch.rounds[round];
         report->void_rounds += r->is_void && r->manifest.units;
+        count_lasting(c, round);
         if (r->wrong & r->refuted && !r->is_void)
             crowd_fail(c, "round %llu stays, though an honest copy has refuted one of its units", number(round));
         for (uint32_t unit = 0; unit < r->manifest.units; unit++) {

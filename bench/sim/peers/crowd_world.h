@@ -76,7 +76,8 @@ struct crowd_peer {
     struct crowd_link links[CROWD_SEATS];  // to stewards with a lower index
     struct crowd_task *tasks;              // work in progress
     uint64_t line_ms, stewards_line_ms;    // until when it sends objects to guests, and to stewards
-    bool has_inputs;
+    bool has_inputs, was_excluded;
+    uint64_t sent_bytes;  // in this round
     struct crowd_copy *copies;  // malloc'd; by round, from `first_round` on
     uint64_t first_round, copy_count;
     // ---- a steward ----
@@ -92,6 +93,7 @@ struct crowd_peer {
     struct slice stored;                                                     // malloc'd
     struct core_hash models[CROWD_GUEST_KEEPS], updates[CROWD_GUEST_KEEPS];  // the latest first
     uint32_t train_ms;
+    uint64_t shard_from, shard_end;  // the positions of the shards that it has
     bool is_faulty, is_resting;
     bool has_trained, is_measured;  // its first download is over; it has been up since the round began
     uint64_t round_bytes;
@@ -100,6 +102,7 @@ struct crowd_peer {
     uint64_t late_round;      // in which it opens `late`; 0: none
     struct public_opening opening, late;
     uint32_t trick;
+    uint32_t pair;  // of vouched conspirators, from 1; 0: none
 };
 
 enum crowd_object_kind { CROWD_BYTES, CROWD_UPDATE, CROWD_STEP, CROWD_MODEL };
@@ -192,6 +195,12 @@ struct crowd_scenario {
     enum crowd_attack attack;
     bool has_faults;    // lost messages, broken links, crashes of stewards, and guests that sleep or restart
     bool has_turnover;  // a tenth of the honest guests are replaced each hour
+    bool has_rules_of_2_0;
+    bool has_slow_lines;  // three in four honest guests need some rounds for a whole model
+    // Guests fetch from a mirror, which stalls every so many of them; 1: none. 0: there is no mirror.
+    uint32_t mirror;
+    bool has_shards;  // its corpus has 2 TB
+    uint32_t pairs;   // the stewards vouch for all honest guests, and for so many pairs of false keys; 0: for nobody
     // These may be NULL.
     void (*round_began)(struct crowd *c, const struct public_manifest *m);
     crowd_action *sealed;  // an honest guest has sent its seal
@@ -227,6 +236,7 @@ void crowd_steward_event(struct crowd *c, struct crowd_peer *p, const struct ste
 void crowd_steward_cast(struct crowd *c, struct crowd_peer *p, uint32_t topic, struct slice payload);
 void crowd_council_tell(struct crowd *c, struct crowd_peer *p);
 void crowd_council_adopt(struct crowd *c, struct public_motion motion);
+void crowd_council_vouch(struct crowd *c);
 void crowd_guest_join(struct crowd *c);
 void crowd_guest_restart(struct crowd *c, struct crowd_peer *p);
 void crowd_peer_leave(struct crowd *c, struct crowd_peer *p);
