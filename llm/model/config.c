@@ -86,8 +86,8 @@ struct hyper_parameters hyper_of_muon(const struct model_config *config)
     hyper.warmup_steps = 20;
     hyper.inner_rate = 0.012f * fminf(1, 128.0f / (float)config->width);
     hyper.final_fraction = 0.02f;
-    hyper.muon_factor = 1;
-    hyper.muon_beta = 0.9f;
+    hyper.muon_factor = 0.6f;
+    hyper.muon_beta = 0.8f;
     hyper.outer_rate = 0.5f;
     hyper.outer_momentum = 0.7f;
     return hyper;

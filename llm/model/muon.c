@@ -1,14 +1,12 @@
 #include "llm/model/muon.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "llm/hip/kernels.h"
 #include "llm/model/workspace.h"
 
-enum { LAYER_MATRICES = 4, MATRICES_MAX = LAYER_MATRICES * CONFIG_LAYERS_MAX };
-#define ITERATIONS (getenv("IT") ? atoi(getenv("IT")) : 5)
+enum { ITERATIONS = 5, LAYER_MATRICES = 4, MATRICES_MAX = LAYER_MATRICES * CONFIG_LAYERS_MAX };
 
 // Newton-Schulz maps a singular value s to 3.4445 s - 4.775 s^3 + 2.0315 s^5. On the matrix times SIZE, which is the
 // fourth root of the last factor, that factor becomes 1, and so each product only adds to a scaled matrix.
@@ -32,13 +30,11 @@ bool muon_trains(const struct model_config *config, const struct tensor *tensor)
     return tensor->decays && tensor->offset > 0 && tensor->offset < tensors_final_norm(config);
 }
 
-// Returns their number.
-static uint32_t list_matrices(const struct model_config *config, uint32_t layer, struct tensor out[LAYER_MATRICES])
+static void list_matrices(const struct model_config *config, uint32_t layer, struct tensor out[LAYER_MATRICES])
 {
     const struct tensors_layer at = tensors_of_layer(config, layer);
     const uint64_t offsets[LAYER_MATRICES] = {at.qkv, at.out, at.gate_up, at.down};
     for (uint32_t i = 0; i < LAYER_MATRICES; i++) out[i] = tensors_at(config, tensors_find(config, offsets[i]));
-    return LAYER_MATRICES;
 }
 
 static struct buffers take_buffers(struct workspace *w, const struct model_config *config)
@@ -46,7 +42,8 @@ static struct buffers take_buffers(struct workspace *w, const struct model_confi
     struct tensor matrices[LAYER_MATRICES];
     uint64_t side = 0;
     uint64_t rounded = 0;
-    for (uint32_t i = list_matrices(config, 0, matrices); i-- > 0;) {
+    list_matrices(config, 0, matrices);
+    for (uint32_t i = 0; i < LAYER_MATRICES; i++) {
         side = MAX(side, MIN(matrices[i].rows, matrices[i].columns));
         rounded = MAX(rounded, hip_int8_size(matrices[i].rows, matrices[i].columns) / sizeof(float));
     }
@@ -130,9 +127,9 @@ enum core_err muon_take_step(const struct muon_step *step)
     const struct buffers b = take_buffers(&(struct workspace){.base = step->memory}, step->config);
     struct tensor matrices[MATRICES_MAX];
     float squares[MATRICES_MAX];
-    uint32_t count = 0;
+    const uint32_t count = step->config->layers * LAYER_MATRICES;
     for (uint32_t layer = 0; layer < step->config->layers; layer++)
-        count += list_matrices(step->config, layer, matrices + count);
+        list_matrices(step->config, layer, matrices + (size_t)layer * LAYER_MATRICES);
     for (uint32_t i = 0; i < count; i++) add_momentum(step, &matrices[i], b.squares + i);
     hip_download(step->stream, squares, b.squares, count * sizeof *squares);
     const enum core_err err = hip_stream_wait(step->stream);
