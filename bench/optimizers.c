@@ -1,7 +1,5 @@
 #include "bench/optimizers.h"
 
-#include <stdlib.h>
-
 #include "bench/base.h"
 #include "bench/rounds.h"
 #include "runs/train/update/schedule.h"
@@ -13,16 +11,15 @@ static const struct setting {
     bool has_tokens;
     uint32_t steps, trainers;  // of the run with AdamW
 } settings[] = {
-    {"small", false, 1500, 1},
-    {"8-trainers", false, 1500, 8},
-    {"12m", true, 600, 1},
+    {"small", false, 1000, 1},
+    {"8-trainers", false, 500, 8},
+    {"12m", true, 500, 1},
 };
 
 struct outcome {
     double loss, seconds;
 };
 
-static double env(const char *n, double d) { return getenv(n) ? atof(getenv(n)) : d; }
 static enum core_err train(struct bench_rounds *r, const struct bench_base *base, uint64_t seed, uint32_t steps,
                            const struct hyper_parameters *hyper, struct outcome *out)
 {
@@ -30,7 +27,7 @@ static enum core_err train(struct bench_rounds *r, const struct bench_base *base
                               .seed = seed,
                               .steps = hyper->inner_steps,
                               .total_steps = steps,
-                              .ramp = (uint32_t)env("RAMP", schedule_ramp_steps(hyper->inner_steps)),
+                              .ramp = schedule_ramp_steps(hyper->inner_steps),
                               .hyper = hyper};
     bench_rounds_begin(r, &base->config, seed);
     trainer_set_profile(r->trainer, HIP_PROFILE_REPRO_INT8);
@@ -41,26 +38,28 @@ static enum core_err train(struct bench_rounds *r, const struct bench_base *base
     return err ? err : trainer_evaluate(r->trainer, r->params, &base->data, windows, NULL, NULL, &out->loss);
 }
 
+static void report(struct bench *b, const struct setting *s, const char *unit, double muon, double adamw)
+{
+    struct bench_row row = {
+        .value = muon, .unit = unit, .beside = "AdamW", .beside_value = adamw, .less_is_better = true};
+    (void)snprintf(row.name, sizeof row.name, "%s, %u steps beside %u", s->name, s->steps * SHARE_PERCENT / 100,
+                   s->steps);
+    bench_report(b, &row);
+}
+
 static enum core_err compare(struct bench *b, const struct setting *s, struct bench_rounds *r,
                              const struct bench_base *base)
 {
     const uint64_t seed = bench_seed(b) ? bench_seed(b) : 1;
-    struct hyper_parameters hyper = hyper_defaults();
+    const struct hyper_parameters muon_hyper = hyper_of_muon(&base->config);
+    struct hyper_parameters adamw_hyper = hyper_defaults();
+    struct outcome muon;
     struct outcome adamw;
-    hyper_outer_carries(&hyper);
-    hyper.muon_factor = (float)env("F", 0);
-    hyper.muon_beta = (float)env("MB", 0.8);
-    hyper.inner_rate = (float)env("LR", 0.002);
-    hyper.inner_steps = (uint32_t)env("H", 10);
-    hyper.warmup_steps = (uint32_t)env("WU", 100);
-    hyper.weight_decay = (float)env("WD", 0.1);
-    hyper.final_fraction = (float)env("FF", 0.1);
-    hyper.beta1 = (float)env("B1", 0.9);
-    hyper.outer_rate = (float)env("OR", 0.65);
-    hyper.outer_momentum = (float)env("OM", 0.35);
-    r->trainers = (uint32_t)env("T", s->trainers);
-    enum core_err err = train(r, base, seed, (uint32_t)env("N", s->steps), &hyper, &adamw);
-    printf("%.4f %.0fs\n", adamw.loss, adamw.seconds);
+    hyper_outer_carries(&adamw_hyper);
+    enum core_err err = train(r, base, seed, s->steps * SHARE_PERCENT / 100, &muon_hyper, &muon);
+    if (!err) err = train(r, base, seed, s->steps, &adamw_hyper, &adamw);
+    if (!err) report(b, s, "nats", muon.loss, adamw.loss);
+    if (!err) report(b, s, "s", muon.seconds, adamw.seconds);
     return err;
 }
 

@@ -269,7 +269,8 @@ static enum core_err open_all(struct links *l, const struct links_options *optio
     l->sockets = (struct socket_options){.curve = &l->curve,
                                          .handshake_ms = l->options.hello_timeout_ms,
                                          .connect_ms = 0,  // links_race.c says why the limit is ours
-                                         .linger_ms = CLOSE_DELAY_MS};
+                                         .linger_ms = CLOSE_DELAY_MS,
+                                         .is_private = !charter_is_public(options->charter)};
     struct certificate own;
     l->is_guest = !certificate_decode(options->certificate, &own) && own.roles & ROLE_GUEST;
     if (options->max_guests) {

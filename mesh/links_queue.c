@@ -120,7 +120,9 @@ static bool queue_grow(struct queue *q)
 
 static bool queue_push(struct queue *q, const struct frame *f, uint64_t limit)
 {
-    if (q->bytes + f->bytes > limit || (q->count == q->capacity && !queue_grow(q))) return false;
+    const bool is_lone_shard = !q->count && f->bytes > WIRE_STRANGER_FRAME_MAX;  // a large model's exceeds the limit
+    if (q->bytes + f->bytes > limit && !is_lone_shard) return false;
+    if (q->count == q->capacity && !queue_grow(q)) return false;
     q->frames[(q->first + q->count++) % q->capacity] = *f;
     q->bytes += f->bytes;
     q->firsts += f->first;

@@ -42,7 +42,8 @@ void window_take_report(struct link *link, uint64_t read)
 bool window_is_exceeded(const struct links *l, const struct channel *channel, uint64_t received)
 {
     const uint64_t read = channel->rx_bytes + channel->rx_messages * FRAMING_BYTES;
-    return received > read + l->options.bulk_window_bytes + (uint64_t)WINDOW_TOKENS * TOKEN_BYTES + WIRE_FRAME_MAX;
+    const uint64_t windows = l->options.bulk_window_bytes + (uint64_t)WINDOW_TOKENS * TOKEN_BYTES;
+    return received > read + windows + socket_frame_max(&l->sockets);
 }
 
 void window_ignore(struct links *l, struct conn *c)

@@ -44,10 +44,15 @@ static bool set_keepalive(void *s)
            set_int(s, ZMQ_TCP_KEEPALIVE_CNT, KEEPALIVE_PROBES);
 }
 
-// The receive queue has no limit: socket.h says why.
-static bool set_limits(void *s)
+uint32_t socket_frame_max(const struct socket_options *options)
 {
-    int64_t max = WIRE_FRAME_MAX;
+    return options->is_private ? WIRE_FRAME_MAX : WIRE_STRANGER_FRAME_MAX;
+}
+
+// The receive queue has no limit: socket.h says why.
+static bool set_limits(void *s, const struct socket_options *o)
+{
+    int64_t max = socket_frame_max(o);
     return set_int(s, ZMQ_SNDHWM, SEND_HIGH_WATER) && set_int(s, ZMQ_RCVHWM, 0) &&
            zmq_setsockopt(s, ZMQ_MAXMSGSIZE, &max, sizeof max) == 0;
 }
@@ -56,7 +61,7 @@ static bool set_common(void *s, const struct socket_options *o)
 {
     const bool has_times =
         set_int(s, ZMQ_LINGER, o->linger_ms) && set_int(s, ZMQ_HANDSHAKE_IVL, o->handshake_ms) && set_keepalive(s);
-    return has_times && set_limits(s) && set_int(s, ZMQ_IPV6, 1) &&
+    return has_times && set_limits(s, o) && set_int(s, ZMQ_IPV6, 1) &&
            zmq_setsockopt(s, ZMQ_CURVE_SECRETKEY, o->curve->secret_key, IDENTITY_CURVE_SIZE) == 0;
 }
 

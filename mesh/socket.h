@@ -27,6 +27,7 @@ struct socket_options {
     int handshake_ms;
     int connect_ms;
     int linger_ms;
+    bool is_private;  // it is a private mesh's link, which carries the shards of large models
 };
 
 // A bound ROUTER; `port` gets its port. CORE_ERR_REFUSED if no gate (mesh/gate.h) is open in the context, since the
@@ -41,6 +42,9 @@ CORE_MUST_USE enum core_err socket_dial(void *context, const struct socket_optio
                                         void **socket, void **monitor);
 // Closes both; NULLs are fine.
 void socket_close(void *socket, void *monitor);
+
+// The largest frame that the socket takes.
+uint32_t socket_frame_max(const struct socket_options *options);
 
 // ---- monitor ----
 

@@ -29,7 +29,8 @@ enum {
     WIRE_BODY_MAX = 262144,  // upper bound of all types' body limits
     WIRE_HEAD_MAX = WIRE_HEADER_MAX + WIRE_BODY_MAX,
     WIRE_BULK_HEAD_MAX = WIRE_HEADER_MAX + 8192,  // head of a type that may have bulk
-    WIRE_FRAME_MAX = 67108864 + 4096,             // largest frame that a link takes (ZMQ_MAXMSGSIZE)
+    WIRE_FRAME_MAX = (256 << 20) + 4096,          // largest frame that a link takes (ZMQ_MAXMSGSIZE) ..
+    WIRE_STRANGER_FRAME_MAX = (64 << 20) + 4096,  // .. and a public mesh's link, or one for admission
 };
 
 // Writes header and body; the bulk frame is m->bulk unchanged. `head` holds at least WIRE_HEADER_MAX and the type's

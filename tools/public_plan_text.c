@@ -24,10 +24,10 @@ static void print_risk(FILE *to, const json_t *plan)
     const json_t *vouched = json_object_get(plan, "vouched");
     if (json_is_object(vouched))
         public_line_print(to, "vouched",
-                          "%.0f guests, for up to %.0f units a round. Two who conspire get a wrong unit summed in %.0f %% "
+                          "%.0f owners, for up to %.0f units a round. Two who conspire get a wrong unit summed in %.0f %% "
                           "of their tries, and are excluded after any other. The stewards' samples find %.0f %% of "
                           "those units in the next round; the others are replayed when the two are excluded",
-                          field_number(vouched, "guests", 0), field_number(vouched, "units", 0),
+                          field_number(vouched, "owners", 0), field_number(vouched, "units", 0),
                           100 * field_number(vouched, "pair_chance", 0), 100 * field_number(vouched, "sample_chance", 0));
     if (field_number(plan, "units", 0) < 2) {
         public_line_print(to, "risk", "none from guests without a vouch, since they confirm no unit");

@@ -84,7 +84,7 @@ struct hyper_parameters hyper_of_muon(const struct model_config *config)
     hyper.carry_state = false;
     hyper.residual_decay = 0;
     hyper.warmup_steps = 20;
-    hyper.inner_rate = 0.012f * fminf(1, 128.0f / (float)config->width);
+    hyper.inner_rate = 0.012f * sqrtf(fminf(1, 128.0f / (float)config->width));
     hyper.final_fraction = 0.02f;
     hyper.muon_factor = 0.6f;
     hyper.muon_beta = 0.8f;

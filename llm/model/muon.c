@@ -72,7 +72,7 @@ static void scale(struct hip_stream *stream, float *x, size_t count, float facto
     hip_scale(stream, &(struct hip_scale){x, count, factor});
 }
 
-// For a wide matrix: A = X X^T, B = CUBIC A + A A, X = LINEAR X + B X. For a tall one: A = X^T X, and X B^T.
+// For a wide matrix: A = X X^T, B = CUBIC A + A A, X = LINEAR X + B X. For a tall one: A = X^T X, and X B.
 static void iterate(struct hip_stream *stream, const struct buffers *b, float *x, uint32_t rows, uint32_t columns)
 {
     const bool is_wide = rows <= columns;

@@ -55,7 +55,7 @@ static json_t *vouched_json(const struct public_spec *spec, uint32_t vouched, ui
     const uint32_t units = public_vouched_units(vouched);
     if (!spec->rules || vouched < 2) return json_null();
     const double missed = 1 - 1.0 / (PUBLIC_SAMPLE_ROUNDS * (units - 1));
-    return json_pack("{s:i, s:i, s:b, s:f, s:f}", "guests", (int)vouched, "units", (int)units, "alone",
+    return json_pack("{s:i, s:i, s:b, s:f, s:f}", "owners", (int)vouched, "units", (int)units, "alone",
                      units > open_units, "pair_chance", public_pair_chance(vouched), "sample_chance",
                      1 - schedule_power(missed, public_quorum(&spec->stewards)));
 }

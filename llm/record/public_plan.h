@@ -16,7 +16,7 @@ uint64_t public_disk_bytes(const struct run_spec *training);
 // Is the held-out loss measured after so many outer steps?
 bool public_measures_after(const struct run_spec *training, uint32_t rounds, uint32_t trained);
 
-// The object `plan` of docs/reference/json.md, "public runs". `head` may be NULL; `vouched` is a number of guests.
+// The object `plan` of docs/reference/json.md, "public runs". `head` may be NULL; `vouched` is a number of owners.
 json_t *public_plan_json(const struct public_spec *spec, const struct public_manifest *head, uint32_t vouched);
 // The object `wrong_work` while the manifest's model waits for a check, else null.
 json_t *public_unchecked_json(const struct public_manifest *m);

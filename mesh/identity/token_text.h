@@ -7,7 +7,7 @@
 #include "core/bytes.h"
 #include "core/error.h"
 
-enum { TOKEN_FRAME_SIZE = 2 + 4, TOKEN_PREFIX_MAX = 15, TOKEN_BODY_MAX = 5120, TOKEN_WHY_MAX = 160 };
+enum { TOKEN_FRAME_SIZE = 2 + 4, TOKEN_PREFIX_MAX = 15, TOKEN_BODY_MAX = 5632, TOKEN_WHY_MAX = 160 };
 // Room for the text of a body, with NUL.
 #define TOKEN_TEXT_SIZE(body) (TOKEN_PREFIX_MAX + 1 + (((body) + TOKEN_FRAME_SIZE) * 8 + 4) / 5)
 

@@ -21,9 +21,7 @@ static const char unchangeable[] = "a run that began with 2.0 keeps its rounds a
 static json_t *plan_of(const struct council_part *c, struct slice description)
 {
     const struct voted_runs *voted = c->parts->voted_runs;
-    struct council_vouch vouches[COUNCIL_VOUCHED_MAX];
-    const uint32_t vouched = council_now(c) ? council_vouches(council_now(c), UINT64_MAX, vouches) : 0;
-    return voted ? voted->public_plan(description, vouched) : NULL;
+    return voted ? voted->public_plan(description, council_vouched_owners(council_now(c))) : NULL;
 }
 
 // Is this the proposal by which its run was adopted?

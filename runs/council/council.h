@@ -80,6 +80,7 @@ bool council_motion_after(const struct job *job, const struct core_hash *run, ui
 // Gets the vouches that hold after that height, ascending by guest, and returns their number. Their names live as long
 // as the job.
 uint32_t council_vouches(const struct job *job, uint64_t height, struct council_vouch out[COUNCIL_VOUCHED_MAX]);
+uint32_t council_vouched_owners(const struct job *job);  // those of all vouches. `job` may be NULL
 struct slice council_mirrors(const struct job *job);  // of the last adopted proposal
 bool council_has_ended(const struct job *job, const struct core_hash *run);  // an END of it is adopted
 // Have the stewards refused this run, so that no proposal to start it is open or adopted?

@@ -128,6 +128,20 @@ uint32_t council_vouches(const struct job *job, uint64_t height, struct council_
     return count;
 }
 
+uint32_t council_vouched_owners(const struct job *job)
+{
+    struct council_vouch all[COUNCIL_VOUCHED_MAX];
+    const uint32_t count = job ? council_vouches(job, UINT64_MAX, all) : 0;
+    uint32_t owners = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t first = 0;
+        const struct slice owner = all[i].owner;
+        while (all[first].owner.size != owner.size || memcmp(all[first].owner.data, owner.data, owner.size) != 0) first++;
+        owners += first == i;
+    }
+    return owners;
+}
+
 struct slice council_mirrors(const struct job *job)
 {
     struct slice last = {0};

@@ -145,7 +145,7 @@ enum core_err unpack_read(struct unpack *u, uint8_t *out, size_t size, size_t *g
     }
 }
 
-int unpack_whole(struct unpack *u, struct slice head, enum core_err *err)
+int unpack_whole(struct unpack *u, struct slice head, uint64_t most, enum core_err *err)
 {
     uint8_t block[1 << 16];
     uint64_t size = head.size;
@@ -160,7 +160,7 @@ int unpack_whole(struct unpack *u, struct slice head, enum core_err *err)
         head.data = block;
         if (!*err) *err = unpack_read(u, block, sizeof block, &head.size);
         size += head.size;
-        if (!*err && size > INT32_MAX) *err = CORE_ERR_TOO_LARGE;
+        if (!*err && size > most) *err = CORE_ERR_TOO_LARGE;
     }
     if (!*err && lseek(fd, 0, SEEK_SET) < 0) *err = CORE_ERR_IO;
     if (!*err || fd < 0) return fd;

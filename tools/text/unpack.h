@@ -19,8 +19,8 @@ void unpack_close(struct unpack *u);
 // NO_MEMORY: decompression needs more than the machine's free memory.
 CORE_MUST_USE enum core_err unpack_read(struct unpack *u, uint8_t *out, size_t size, size_t *got);
 
-// Copies `head` and the rest of `u`, which may be NULL, to an unnamed file. -1 with *err, which is TOO_LARGE over 2 GB.
-int unpack_whole(struct unpack *u, struct slice head, enum core_err *err);
+// Copies `head` and the rest of `u`, which may be NULL, to an unnamed file. -1 with *err: TOO_LARGE above `most`.
+int unpack_whole(struct unpack *u, struct slice head, uint64_t most, enum core_err *err);
 // The reason and a remedy for an error of these functions. `number`: its errno.
 const char *unpack_why(enum core_err err, int number);
 

@@ -24,7 +24,7 @@ static const struct core_hash *absent(const struct run_inputs *in)
                                                    [MODEL] = spec->has_base ? &spec->base : NULL,
                                                    [DATA_SET] = in->data_set ? &spec->dataset : NULL};
     const struct core_hash *root = roots[in->next];
-    if (!root || shared_store_has(in->work->store, root)) return NULL;
+    if (!root || hash_is_zero(root) || shared_store_has(in->work->store, root)) return NULL;
     if (in->next == PARAMS && runs_snapshot_file(in->work->runs, &spec->from, spec->from_round, root, file))
         return NULL;
     return root;

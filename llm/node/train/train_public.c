@@ -78,9 +78,7 @@ const struct run_spec *train_public_parent(const struct work_parts *p, struct se
 
 static uint32_t count_vouched(const struct work_parts *p)
 {
-    struct council_vouch vouches[COUNCIL_VOUCHED_MAX];
-    const struct job *council = council_of(p->protocol->peer);
-    return council ? council_vouches(council, UINT64_MAX, vouches) : 0;
+    return council_vouched_owners(council_of(p->protocol->peer));
 }
 
 bool train_public_plan(const struct work_parts *p, struct session *s, const struct train_request *r, struct run_spec *spec, struct train_plan *plan)

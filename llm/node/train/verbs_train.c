@@ -50,6 +50,7 @@
 #include "node/store/shared_store.h"
 #include "node/store/transfers.h"
 #include "llm/node/train/work.h"
+#include "runs/council/council.h"
 
 struct train_state {
     struct follower follower;  // first
@@ -301,11 +302,17 @@ static enum core_err propose(struct work_parts *p, struct prepare_job *j, struct
     return err;
 }
 
-// Another request that is being prepared may have stored the same, and so may an open proposal, whose run then fetches
-// the tokenizer from a steward that has voted, or fails at the vote.
+static bool has_open_proposals(const struct job *council)
+{
+    for (uint32_t i = 0; council && council_at(council, i); i++)
+        if (!council_at(council, i)->closed) return true;
+    return council && council_waiting(council);
+}
+
+// Another request that is being prepared may have stored the same, and so may a proposal.
 static void release_unused(struct prepare_job *j)
 {
-    if (j->work->runs->preparing) return;
+    if (j->work->runs->preparing || has_open_proposals(council_of(j->work->protocol->peer))) return;
     if (j->blank.size) (void)run_objects_release(j->work->runs, &j->spec.base);
     if (spec_shards(&j->spec)->count && !j->inputs.data_set) (void)run_objects_release(j->work->runs, &j->spec.dataset);
 }

@@ -421,7 +421,7 @@ static enum core_err read_pdf(struct source *s, int fd, struct document *d)
 {
     enum core_err err = pdf_read(fd, &s->pdf, d->left_out, d->why);
     close(fd);
-    if (!err) d->text = unpack_whole(NULL, (struct slice){s->pdf.bytes, s->pdf.size}, &err);
+    if (!err) d->text = unpack_whole(NULL, (struct slice){s->pdf.bytes, s->pdf.size}, INT32_MAX, &err);
     s->out->page = 1;
     s->out->starts = s->pdf.starts ? s->pdf.starts + 1 : NULL;
     s->out->further = s->pdf.pages ? s->pdf.pages - 1 : 0;
@@ -436,9 +436,9 @@ static enum core_err read_document(struct source *s, struct slice head)
     const uint64_t chosen = totals->chosen;
     const bool pdf = kind_document(head) == KIND_PDF;
     enum core_err err;
-    const int fd = unpack_whole(s->packed, head, &err);
-    if (err) return err == CORE_ERR_TOO_LARGE ? say(s, err, "it has over 2 GB") : err;
     s->parquet = kind_document(head) == KIND_PARQUET;
+    const int fd = unpack_whole(s->packed, head, s->parquet ? UINT64_MAX : INT32_MAX, &err);
+    if (err) return err == CORE_ERR_TOO_LARGE ? say(s, err, "it has over 2 GB") : err;
     s->choice.earlier &= !s->parquet;  // no earlier release read it
     err = pdf ? read_pdf(s, fd, &d) : s->parquet ? parquet_read(fd, &d.text, d.why) : document_read(&d, fd);
     s->labelled.headings = d.headings;

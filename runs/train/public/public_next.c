@@ -50,13 +50,30 @@ static uint32_t find_ready(const struct public_manifest *opener, const struct pu
     return MIN(next->delivered, next->honest - (next->warm_up ? waiting : 0));
 }
 
-static uint32_t count_vouched(const struct public_round *round)
+static bool has_delivered(const struct public_round *round, const struct public_vouch *vouch)
 {
-    uint32_t count = 0;
     for (const struct public_entry *entry = round->entries; entry < round->entries + round->entry_count; entry++)
-        count += entry->is_opened && public_owner_of(round->state, &entry->seal.guest) &&
-                 public_standing_of(round->state, &entry->seal.guest) == PUBLIC_COUNTED;
-    return count;
+        if (entry->is_opened && id_equal(&entry->seal.guest, &vouch->guest))
+            return public_standing_of(round->state, &vouch->guest) == PUBLIC_COUNTED;
+    return false;
+}
+
+// The owners whose vouched guests have delivered. In the warm-up they count only as a majority of all owners, since two
+// conspirators with fast lines would have a unit to themselves.
+static uint32_t count_vouched(const struct public_round *round, const struct public_manifest *next)
+{
+    const struct public_vouches *vouches = &round->state->vouches;
+    uint64_t owners = 0;  // sets of each owner's first vouch
+    uint64_t present = 0;
+    _Static_assert(PUBLIC_VOUCHED_MAX <= 64, "a set has room for all vouches");
+    for (const struct public_vouch *vouch = vouches->items; vouch < vouches->items + vouches->count; vouch++) {
+        uint32_t first = 0;
+        while (vouches->items[first].owner != vouch->owner) first++;
+        if (vouch->owner) owners |= UINT64_C(1) << first;
+        if (vouch->owner && has_delivered(round, vouch)) present |= UINT64_C(1) << first;
+    }
+    const int count = __builtin_popcountll(present);
+    return next->warm_up && 2 * count <= __builtin_popcountll(owners) ? 0 : (uint32_t)count;
 }
 
 // Returns the number of challenges.
@@ -85,7 +102,7 @@ enum core_err public_next_plan(const struct public_round *round, const struct pu
     uint32_t ready = 0;
     const enum core_err err = next->rules ? CORE_ERR_OK : find_ready_by_rounds(round, next, &ready);
     if (next->rules) ready = next->ready = find_ready(round->opener, reports, next);
-    if (next->back_round == PUBLIC_NO_ROUND) next->vouched = count_vouched(round);
+    if (next->back_round == PUBLIC_NO_ROUND) next->vouched = count_vouched(round, next);
     next->stage = PUBLIC_TRAINING;
     next->units = is_held_back ? 1 : public_units(round->spec, rounds, ready);
     next->is_vouched_only = !is_held_back && public_vouched_units(next->vouched) > next->units;

@@ -64,9 +64,9 @@ CORE_MUST_USE enum core_err public_spec_decode(struct slice bytes, struct public
 uint64_t public_unit_tokens(const struct public_spec *spec);  // trained in one unit
 // The units of a round, the stewards' included, for so many honest guests in a run of so many outer steps.
 uint32_t public_units(const struct public_spec *spec, uint32_t rounds, uint32_t honest);
-// The same if vouched guests confirm them.
+// The same if the vouched guests of so many owners confirm them.
 uint32_t public_vouched_units(uint32_t vouched);
-// The chance that two conspirators among so many vouched guests have a unit to themselves.
+// The chance that two conspirators among so many owners have a unit to themselves.
 double public_pair_chance(uint32_t vouched);
 // The chance that a round sums a wrong unit at worst: (U - 1) (1 - 1/U)^H, which is also their expected number.
 double public_wrong_chance(uint32_t units, uint32_t honest);
