@@ -116,6 +116,7 @@ static void drop_old(struct crowd *c, struct crowd_peer *p, uint64_t round)
             free(t);
         }
     }
+    p->dropped_round = round;
     while (p->shard_from < p->shard_end && data_shards_last_round(spec_shards(&c->spec.training), p->shard_from) < round)
         p->shard_from++;
     for (uint32_t i = 0; p->role == CROWD_STEWARD && i < c->object_count; i++) {
@@ -221,7 +222,7 @@ static uint64_t fetch_published(struct crowd *c, struct crowd_peer *p, struct cr
 static uint64_t fetch_shards(struct crowd *c, struct crowd_peer *p, uint64_t round)
 {
     const struct data_shards *shards = spec_shards(&c->spec.training);
-    if (!shards->count || p->job) return 0;
+    if (!shards->count || p->job || round < p->dropped_round) return 0;
     const uint64_t first = data_shards_first(shards, round);
     if (p->shard_end < first) p->shard_from = p->shard_end = first;
     const uint64_t missing = first + shards->width > p->shard_end ? first + shards->width - p->shard_end : 0;
@@ -290,6 +291,7 @@ static uint64_t train_unit(struct crowd *c, struct crowd_peer *p, struct crowd_t
     return end_task(t, CORE_ERR_OK, p->job ? STEWARD_TRAIN_MS + crowd_chance(c, 20000) : p->train_ms);
 }
 
+// The first steward feeds the mirror with each step, and with a model now and then.
 static uint64_t sum_updates(struct crowd *c, struct crowd_peer *p, struct crowd_task *t,
                             const struct public_manifest *m)
 {
@@ -299,6 +301,7 @@ static uint64_t sum_updates(struct crowd *c, struct crowd_peer *p, struct crowd_
     const struct core_hash params = crowd_stepped(&m->model.params, &t->result.object);
     store_object(c, p, &t->result.object, CROWD_STEP, m->round + 1);
     store_object(c, p, &params, CROWD_MODEL, m->round + 1);
+    if (c->options.scenario->mirror && !p->index) p->sent_bytes += CROWD_PARAMETERS + MODEL_BYTES / PUBLIC_KEPT_ROUNDS;
     return end_task(t, CORE_ERR_OK, SUM_MS);
 }
 

@@ -93,6 +93,7 @@ struct crowd_peer {
     struct slice stored;                                                     // malloc'd
     struct core_hash models[CROWD_GUEST_KEEPS], updates[CROWD_GUEST_KEEPS];  // the latest first
     uint32_t train_ms;
+    uint64_t dropped_round;
     uint64_t shard_from, shard_end;  // the positions of the shards that it has
     bool is_faulty, is_resting;
     bool has_trained, is_measured;  // its first download is over; it has been up since the round began

@@ -45,7 +45,8 @@ void public_task_fetch_ahead(const struct public_task *t)
 {
     const struct data_shards *shards = shards_of(t);
     struct public_work work = t->work;
-    if (!shards->count || t->run->all->role->is_steward || t->run->fetches_ahead) return;
+    const bool is_late = work.round < t->run->round;
+    if (!shards->count || t->run->all->role->is_steward || t->run->fetches_ahead || is_late) return;
     work.kind = PUBLIC_WORK_GET;
     struct public_task *ahead = public_task_new(t->run, &work);
     if (!ahead) return;

@@ -115,7 +115,7 @@ struct public_manifest {
     enum public_rules rules;
     uint32_t rounds, deadline_ms;  // as votes have left them: ask public_rounds and public_deadline_ms
     uint32_t ready;                // honest guests that this round counts on
-    uint32_t vouched;              // owners whose vouched guests opened a result in the last round
+    uint32_t vouched;              // owners whose vouched guests opened a result in the last round of training
     bool is_vouched_only;          // it has more units than `ready` allows, so only vouched guests confirm one
     uint32_t warm_up;              // number of this round in the warm-up, from 1; 0: that is over
     // 1 more than the earliest round in the model with a unit that rests on excluded guests alone, and waits for its

@@ -36,7 +36,7 @@ static enum core_err find_ready_by_rounds(const struct public_round *round, cons
 // Each guest that is linked but has sent no seal may be an honest one that still downloads. So false keys can lower the
 // number of ready guests, but never raise it.
 static uint32_t find_ready(const struct public_manifest *opener, const struct public_reports *reports,
-                           struct public_manifest *next)
+                           bool awaits_owners, struct public_manifest *next)
 {
     uint64_t counts[PUBLIC_STEWARDS_MAX];
     if (next->back_round != PUBLIC_NO_ROUND || !opener->units) {
@@ -45,7 +45,7 @@ static uint32_t find_ready(const struct public_manifest *opener, const struct pu
     }
     for (uint32_t i = 0; i < reports->count; i++) counts[i] = reports->items[i].waiting;
     const uint32_t waiting = (uint32_t)MIN(public_median(counts, reports->count), next->honest);
-    const bool are_ready = next->delivered && waiting * PUBLIC_WARM_UP_PART <= next->honest;
+    const bool are_ready = next->delivered && !awaits_owners && waiting * PUBLIC_WARM_UP_PART <= next->honest;
     if (opener->warm_up && opener->warm_up < PUBLIC_WARM_UP_MOST && !are_ready) next->warm_up = opener->warm_up + 1;
     return MIN(next->delivered, next->honest - (next->warm_up ? waiting : 0));
 }
@@ -58,9 +58,9 @@ static bool has_delivered(const struct public_round *round, const struct public_
     return false;
 }
 
-// The owners whose vouched guests have delivered. In the warm-up they count only as a majority of all owners, since two
-// conspirators with fast lines would have a unit to themselves.
-static uint32_t count_vouched(const struct public_round *round, const struct public_manifest *next)
+// The owners whose vouched guests have delivered. The warm-up awaits a majority of all owners, since two conspirators
+// with fast lines would have a unit to themselves.
+static uint32_t count_vouched(const struct public_round *round, bool *is_minority)
 {
     const struct public_vouches *vouches = &round->state->vouches;
     uint64_t owners = 0;  // sets of each owner's first vouch
@@ -73,7 +73,8 @@ static uint32_t count_vouched(const struct public_round *round, const struct pub
         if (vouch->owner && has_delivered(round, vouch)) present |= UINT64_C(1) << first;
     }
     const int count = __builtin_popcountll(present);
-    return next->warm_up && 2 * count <= __builtin_popcountll(owners) ? 0 : (uint32_t)count;
+    *is_minority = owners && 2 * count <= __builtin_popcountll(owners);
+    return (uint32_t)count;
 }
 
 // Returns the number of challenges.
@@ -97,12 +98,15 @@ enum core_err public_next_plan(const struct public_round *round, const struct pu
         const bool awaits_samples = round->opener->is_vouched_only;
         const bool settles = next->cases || awaits_samples || public_state_awaits_openings(round->state);
         next->stage = settles ? PUBLIC_SETTLING : PUBLIC_FINISHED;
+        next->vouched = round->opener->vouched;
         return CORE_ERR_OK;
     }
     uint32_t ready = 0;
+    bool is_minority;
+    const uint32_t vouched = count_vouched(round, &is_minority);
     const enum core_err err = next->rules ? CORE_ERR_OK : find_ready_by_rounds(round, next, &ready);
-    if (next->rules) ready = next->ready = find_ready(round->opener, reports, next);
-    if (next->back_round == PUBLIC_NO_ROUND) next->vouched = count_vouched(round, next);
+    if (next->rules) ready = next->ready = find_ready(round->opener, reports, is_minority, next);
+    if (next->back_round == PUBLIC_NO_ROUND && !(next->warm_up && is_minority)) next->vouched = vouched;
     next->stage = PUBLIC_TRAINING;
     next->units = is_held_back ? 1 : public_units(round->spec, rounds, ready);
     next->is_vouched_only = !is_held_back && public_vouched_units(next->vouched) > next->units;

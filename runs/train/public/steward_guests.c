@@ -144,14 +144,15 @@ uint32_t steward_count_copies(const struct steward *s, uint32_t unit)
     return copies;
 }
 
-void steward_add_copies(const struct steward *s, struct public_work *work, uint32_t unit, uint32_t turn)
+void steward_add_copies(const struct steward *s, struct public_work *work, uint32_t unit, uint32_t failures)
 {
     const struct public_round *round = &s->round;
     const uint32_t copies = steward_count_copies(s, unit);
+    const uint64_t turn = steward_own_index(s) + (uint64_t)failures * (COPIES_AT_ONCE + 1);
     uint32_t index = 0;
     for (uint32_t i = 0; i < round->entry_count && copies; i++) {
         if (!is_linked_copy(s, &round->entries[i], unit)) continue;
-        const uint32_t place = (uint32_t)((index++ + (uint64_t)turn * (COPIES_AT_ONCE + 1)) % copies);
+        const uint32_t place = (uint32_t)((index++ + turn) % copies);
         if (place < COPIES_AT_ONCE) work->sources[place] = round->entries[i].seal.guest;
     }
     work->source_count = copies < COPIES_AT_ONCE ? copies : COPIES_AT_ONCE;

@@ -178,8 +178,8 @@ void steward_free_visitors(struct steward *s);
 CORE_MUST_USE enum core_err steward_make_list(const struct steward *s, enum public_phase phase,
                                               struct public_list *list);
 uint32_t steward_count_copies(const struct steward *s, uint32_t unit);  // linked guests that have opened it
-// Adds guests that have opened the agreed result of the unit as sources; `turn` chooses others.
-void steward_add_copies(const struct steward *s, struct public_work *work, uint32_t unit, uint32_t turn);
+// Adds guests that have opened the agreed result of the unit as sources. Each steward begins with another one.
+void steward_add_copies(const struct steward *s, struct public_work *work, uint32_t unit, uint32_t failures);
 enum core_err steward_take_guest_message(struct steward *s, const struct steward_event *e, struct outbox *out);
 void steward_guest_gone(struct steward *s, const struct core_id *id);
 void steward_tell_guests(struct steward *s, struct outbox *out);

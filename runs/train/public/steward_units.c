@@ -73,14 +73,14 @@ static uint64_t holders_of(const struct steward *s, uint32_t unit)
     return holders;
 }
 
-// Homes send slowly, so unless an update has a copy for each steward, one steward fetches it from the guests, and the
-// others get it from that one. If that takes too long or fails, they ask the guests, too. False: it is too early.
+// Homes send slowly, so unless an update has a copy for every two stewards, one steward fetches it from the guests, and
+// the others get it from that one. If that takes too long or fails, they ask the guests, too. False: it is too early.
 static bool choose_sources(struct steward *s, uint32_t unit, struct public_work *work)
 {
     const uint32_t failures = s->updates[unit].failures,
                    first = (uint32_t)((unit + s->head.round) % s->head.stewards.count);
     const uint64_t holders = holders_of(s, unit), alone_ms = s->phase_ms + work->patience_ms;
-    const bool is_first = first == steward_own_index(s) || steward_count_copies(s, unit) >= s->head.stewards.count;
+    const bool is_first = first == steward_own_index(s) || 2 * steward_count_copies(s, unit) >= s->head.stewards.count;
     if (s->phase != PUBLIC_CUT || (holders && failures % 2 == is_first)) {
         steward_add_sources(s, work, NULL, failures ? UINT64_MAX : holders);
         return true;
@@ -90,7 +90,7 @@ static bool choose_sources(struct steward *s, uint32_t unit, struct public_work 
         steward_wake(s, alone_ms);
         return false;
     }
-    steward_add_copies(s, work, unit, failures + steward_own_index(s));
+    steward_add_copies(s, work, unit, failures);
     return true;
 }
 
