@@ -84,7 +84,7 @@ static bool sets_something(const char *comment)
     comment += strspn(comment, " \t");
     size_t length = strspn(comment, "abcdefghijklmnopqrstuvwxyz_");
     if (comment[length + strspn(comment + length, " \t")] != '=') return false;
-    return find_field(comment, length) || strncmp(comment, "tokenizer", length + !length) == 0;
+    return find_field(comment, length) || (length == strlen("tokenizer") && !memcmp(comment, "tokenizer", length));
 }
 
 static enum core_err settle_tokens(struct model_config *c, bool has_tokenizer, char *why)
