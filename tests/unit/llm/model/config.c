@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "unit_test.h"
+#include "llm/model/tensors.h"
 
 static void presets_are_the_documented_ones(void **state)
 {
@@ -64,6 +65,12 @@ static void a_wrong_model_file_is_explained(void **state)
         {"vocab = 50257", "line 1: vocab is 50257"},
         {"name = a/b", "name must be"},
         {"batch = 4096\ncontext = 4096", "tokens a step"},
+        {"kv_heads = 2", "kv_heads needs a tokenizer"},
+        {"tokenizer =", "line 1: tokenizer needs a file"},
+        {"tokenizer = a\nheads = 3", "width 128 is not a multiple of heads (3)"},
+        {"tokenizer = a\nkv_heads = 3", "heads"},
+        {"layers = 1; tokenizer = a", "line 1: 'tokenizer = a' follows a ';'"},
+        {"layers = 1; kv_heads = 1", "line 1: 'kv_heads = 1' follows a ';'"},
         {"# nothing\n", "sets nothing"},
         {"layers = 1; width = 16; heads = 1", "line 1: 'width = 16; heads = 1' follows a ';'"},
     };
@@ -268,6 +275,50 @@ static void hyper_parameters_that_cannot_be_are_malformed(void **state)
     }
 }
 
+static struct model_config parse(const char *text, char tokenizer[CONFIG_LINE_SIZE])
+{
+    struct model_config config;
+    char why[CONFIG_WHY_SIZE] = "";
+    if (config_parse(text, strlen(text), &config, tokenizer, why)) fail_msg("'%s' gave '%s'", text, why);
+    return config;
+}
+
+static void a_tokenizer_makes_a_llama_with_grouped_keys(void **state)
+{
+    char tokenizer[CONFIG_LINE_SIZE];
+    struct model_config c = parse("kv_heads = 2\ntokenizer = my words.json # a note\nwidth = 192\nheads = 6", tokenizer);
+    assert_string_equal(tokenizer, "my words.json");
+    assert_true(c.family == FAMILY_LLAMA && c.kv_heads == 2 && c.head_width == 32);
+    c = parse("preset = baby\ntokenizer = hf:a/b", tokenizer);
+    assert_true(c.family == FAMILY_LLAMA && c.kv_heads == c.heads);
+    c = parse("preset = 135m\nlayers = 2", tokenizer);
+    assert_string_equal(tokenizer, "hf:HuggingFaceTB/SmolLM2-135M");
+    assert_true(c.layers == 2 && c.kv_heads == 3 && c.head_width == 64);
+    parse("preset = 1b\ntokenizer = a.gguf", tokenizer);
+    assert_string_equal(tokenizer, "a.gguf");
+    c = parse("layers = 2 ; token = byte, as in 2.0", tokenizer);
+    assert_true(c.family == FAMILY_BYTES && !tokenizer[0]);
+}
+
+// These are the published sizes of SmolLM2's two models, and of TinyLlama with its own 32,000 tokens and untied head.
+static void presets_of_tokens_have_their_models_sizes(void **state)
+{
+    static const char *const names[] = {"135m", "360m", "1b"};
+    char why[CONFIG_WHY_SIZE];
+    struct model_config tiny_llama = *config_preset("1b");
+    assert_int_equal(tensors_parameters(config_preset("135m")), 134515008);
+    assert_int_equal(tensors_parameters(config_preset("360m")), 361821120);
+    tiny_llama.vocab = 32000;
+    tiny_llama.tied = false;
+    assert_int_equal(tensors_parameters(&tiny_llama), 1100048384);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const struct hyper_parameters hyper = hyper_of_muon(config_preset(names[i]));
+        assert_int_equal(config_check(config_preset(names[i]), why), CORE_ERR_OK);
+        assert_int_equal(hyper_check(&hyper, why), CORE_ERR_OK);
+        assert_true(hyper.muon_factor > 0 && !hyper.carry_state);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +331,8 @@ int main(void)
         cmocka_unit_test(other_forms_are_version_3),
         cmocka_unit_test(what_an_architecture_cannot_be_is_explained),
         cmocka_unit_test(hyper_parameters_that_cannot_be_are_malformed),
+        cmocka_unit_test(a_tokenizer_makes_a_llama_with_grouped_keys),
+        cmocka_unit_test(presets_of_tokens_have_their_models_sizes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

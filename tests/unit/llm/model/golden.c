@@ -19,9 +19,11 @@
 #include "llm/model/trainer.h"
 
 static enum hip_profile profile;  // of the walks
+static bool uses_muon;
 
 static const char *golden_path(void)
 {
+    if (uses_muon) return "tests/golden/tiny-muon.txt";
     return profile == HIP_PROFILE_REPRO_INT8 ? "tests/golden/tiny-int8.txt" : "tests/golden/tiny.txt";
 }
 
@@ -83,6 +85,12 @@ static void walk_on(const char *name, enum hip_isa isa, uint32_t threads, uint32
     uint64_t n = tensors_elements(&config);
     struct rng r = rng_from(1, 2);
     w.hyper.warmup_steps = 5;
+    if (uses_muon) {
+        w.hyper.muon_factor = 1.5f;
+        w.hyper.muon_beta = 0.85f;
+        w.hyper.carry_state = false;
+        w.hyper.residual_decay = 0;
+    }
     w.params = calloc(n, sizeof *w.params);
     w.momentum = calloc(n, sizeof *w.momentum);
     w.update = calloc(n, 1);
@@ -181,7 +189,14 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(the_trajectory_is_the_golden_one),
                                        cmocka_unit_test(gpus_walk_the_golden_trajectory)};
     profile = HIP_PROFILE_REPRO_FP32;
-    const int failed = cmocka_run_group_tests_name("repro-fp32", tests, NULL, NULL);
+    int failed = cmocka_run_group_tests_name("repro-fp32", tests, NULL, NULL);
     profile = HIP_PROFILE_REPRO_INT8;
-    return failed + cmocka_run_group_tests_name("repro-int8", tests, NULL, NULL);
+    failed += cmocka_run_group_tests_name("repro-int8", tests, NULL, NULL);
+    uses_muon = true;
+#ifndef MYCEL_TEST_DEVICE
+    // muon.c has a step on the emulated GPUs, where a round takes seconds.
+    const struct CMUnitTest quick[] = {cmocka_unit_test(the_trajectory_is_the_golden_one)};
+    if (!getenv("MYCEL_FULL")) return failed + cmocka_run_group_tests_name("repro-int8 with Muon", quick, NULL, NULL);
+#endif
+    return failed + cmocka_run_group_tests_name("repro-int8 with Muon", tests, NULL, NULL);
 }

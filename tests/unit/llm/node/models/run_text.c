@@ -8,6 +8,7 @@
 #include "test_folder.h"
 #include "unit_test.h"
 #include "core/file.h"
+#include "llm/jobs/train/model_spec.h"
 #include "node/store/shared_files.h"
 #include "mesh/store/object.h"
 #include "unit/mesh/store/whole.h"
@@ -85,7 +86,10 @@ static void a_text_takes_no_memory_of_its_own(void **state)
     const long before = own_memory_kb();
     assert_true(before > 0);
     assert_int_equal(run_text_of_file(f->fd, sizes, &config, &made), CORE_ERR_OK);
-    assert_int_equal(run_text_open(&f->store, &root, &config, &opened), CORE_ERR_OK);
+    static struct run_spec spec;
+    spec.dataset = root;
+    *spec_model(&spec) = config;
+    assert_int_equal(run_text_open(&f->store, &spec, &opened), CORE_ERR_OK);
     held = run_text_hold(&opened);
     run_text_release(&opened);
     assert_int_equal(opened.state, RUN_TEXT_ABSENT);
