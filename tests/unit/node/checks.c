@@ -549,7 +549,7 @@ static void every_trouble_was_named(void **state)
     for (int t = TROUBLE_MEMBER_HUNG; t <= TROUBLE_CLOCK_APART; t++) seen[t] = true;
     seen[TROUBLE_COMPILER_NONE] = seen[TROUBLE_DEVICE_OUTVOTED] = seen[TROUBLE_DRIVER_HANGS] = true;
     seen[TROUBLE_MESH_ALONE] = seen[TROUBLE_STEWARDS_FEW] = true;
-    seen[TROUBLE_PUBLIC_UNFIT] = seen[TROUBLE_GUEST_WRONG] = true;
+    seen[TROUBLE_PUBLIC_UNFIT] = seen[TROUBLE_GUEST_WRONG] = seen[TROUBLE_STEWARD_DIFFERS] = true;
     for (int t = TROUBLE_SANDBOX_APPARMOR; t <= TROUBLE_GPU_AMD_NODES; t++) seen[t] = true;
     for (int t = TROUBLE_NONE + 1; t < TROUBLE_COUNT; t++)
         if (!seen[t]) fail_msg("no test names %s", trouble_name((enum trouble)t));

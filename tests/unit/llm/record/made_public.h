@@ -135,6 +135,7 @@ static inline void made_decide_reports(struct made *m, struct public_report repo
 {
     uint8_t each[3][PUBLIC_REPORT_LIMIT], bytes[PUBLIC_REPORTS_LIMIT];
     report.run = m->run;
+    report.rules = m->spec.rules;
     report.height = m->record.count;
     for (reports->count = 0; reports->count < 3; reports->count++) {
         const uint32_t i = reports->count;
@@ -256,8 +257,14 @@ static inline void made_sign_replacement(struct made *m)
 
 static inline struct public_result made_train(struct made *m, uint32_t number, bool cheats, int8_t *update)
 {
-    const struct public_unit unit = {
-        &m->spec, &m->manifests[m->round].model, m->round, number, m->weights[m->round], &m->data, update};
+    const struct public_unit unit = {.spec = &m->spec,
+                                     .model = &m->manifests[m->round].model,
+                                     .rounds = public_rounds(&m->spec, &m->manifests[m->round]),
+                                     .round = m->round,
+                                     .unit = number,
+                                     .params = m->weights[m->round],
+                                     .data = &m->data,
+                                     .update = update};
     const struct inner_steps steps = public_unit_steps(&unit);
     struct train_result trained;
     made_ok(inner_steps_by(&steps, m->trainer, NULL, NULL, &trained));

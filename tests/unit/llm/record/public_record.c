@@ -259,6 +259,12 @@ static void a_changed_or_missing_file_is_found(void **state)
     made_close(m);
 }
 
+static struct made_plan replace(const struct made *m, uint32_t leaves, uint32_t joins)
+{
+    return (struct made_plan){
+        .motion = {.kind = PUBLIC_REPLACE, .serial = 1, .leaves = m->keys[leaves].id, .joins = m->keys[joins].id}};
+}
+
 static void stewards_follow_from_the_charter(void **state)
 {
     struct made *m = made_open("letters", 3);
@@ -269,7 +275,7 @@ static void stewards_follow_from_the_charter(void **state)
     made_sign_replacement(m);
     export(m);
     assert_sound("");
-    made_round(m, (struct made_plan){.motion = {PUBLIC_REPLACE, 1, 0, m->keys[MADE_KEYS - 1].id, m->keys[0].id}});
+    made_round(m, replace(m, MADE_KEYS - 1, 0));
     export(m);
     assert_refused("", "height 5, in round 1: its stewards don't follow");  // a replaced steward doesn't come back
     made_close(m);
@@ -285,7 +291,7 @@ static void stewards_follow_from_the_charter(void **state)
 static void a_replaced_steward_needs_its_signed_replacement(void **state)
 {
     struct made *m = make_honest(1, MADE_SOUND);
-    made_round(m, (struct made_plan){.motion = {PUBLIC_REPLACE, 1, 0, m->keys[0].id, m->keys[MADE_KEYS - 1].id}});
+    made_round(m, replace(m, 0, MADE_KEYS - 1));
     made_round(m, (struct made_plan){0});
     export(m);
     assert_refused("", "height 9, in round 2: its stewards don't follow");
@@ -416,6 +422,23 @@ static void appending_writes_no_more_in_a_long_log(void **state)
     made_close(m);
 }
 
+// The rate's schedule follows the rounds, so a replay that missed the vote would get other bits.
+static void a_run_of_2_1_replays_with_the_rounds_that_a_vote_has_set(void **state)
+{
+    struct made *m = made_open("letters", 2);
+    m->spec.rules = PUBLIC_RULES_2_1;
+    m->spec.training.hyper.warmup_steps = 1;
+    made_start(m);
+    made_round(m, (struct made_plan){.motion = {.kind = PUBLIC_SET_ROUNDS, .serial = 1, .value = 3}});
+    made_round(m, (struct made_plan){0});
+    assert_int_equal(m->manifests[2].stage, PUBLIC_TRAINING);
+    made_round(m, (struct made_plan){0});
+    assert_true(m->manifests[3].stage == PUBLIC_FINISHED && m->manifests[3].counted == 3);
+    export(m);
+    assert_sound(NULL);
+    made_close(m);
+}
+
 int main(void)
 {
     if (!mkdtemp(folder)) return 1;
@@ -430,6 +453,7 @@ int main(void)
         cmocka_unit_test(a_later_proof_marks_the_model_until_the_run_goes_back),
         cmocka_unit_test(names_stay_text_on_the_page),
         cmocka_unit_test(appending_writes_no_more_in_a_long_log),
+        cmocka_unit_test(a_run_of_2_1_replays_with_the_rounds_that_a_vote_has_set),
     };
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
     test_folder_remove(folder);

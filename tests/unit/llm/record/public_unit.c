@@ -74,7 +74,14 @@ static struct peer *peer_open(enum kind kind, uint32_t threads)
     p->params = malloc(training->elements * sizeof *p->params);
     tensors_init(&config, 3, p->params);
     compress_first_exponents(training->tensors, &training->hyper, 60, p->model.exponents);
-    p->unit = (struct public_unit){&p->spec, &p->model, 5, 2, p->params, &p->data, malloc(training->elements)};
+    p->unit = (struct public_unit){.spec = &p->spec,
+                                   .model = &p->model,
+                                   .rounds = training->rounds,
+                                   .round = 5,
+                                   .unit = 2,
+                                   .params = p->params,
+                                   .data = &p->data,
+                                   .update = malloc(training->elements)};
     memset(p->unit.update, (int)threads, training->elements);
     return p;
 }

@@ -114,12 +114,59 @@ static void a_mesh_has_one_council(void **state)
     assert_int_equal(council_described((struct slice){bytes, w.size}, &out, &id), CORE_ERR_MALFORMED);
 }
 
+static void rounds_and_deadlines_have_limits(void **state)
+{
+    static const struct {
+        uint8_t act;
+        uint64_t least, most;
+    } rows[] = {{14, 1, 1 << 24}, {15, 100, 86400000}};
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const uint64_t values[] = {rows[i].least, rows[i].most, rows[i].least - 1, rows[i].most + 1};
+        struct council_proposal p = {.act = rows[i].act, .lasts_ms = 60000, .object = {{3}}};
+        struct council_proposal out;
+        for (size_t k = 0; k < 4; k++) {
+            p.value = values[k];
+            assert_int_equal(again(&p, &out), k < 2 ? CORE_ERR_OK : CORE_ERR_MALFORMED);
+            assert_true(out.value == p.value && hash_equal(&out.object, &p.object));
+        }
+    }
+}
+
+static enum core_err read_vouches(uint32_t count, const char *owner, size_t cut)
+{
+    uint8_t list[STATEMENT_LIMIT];
+    struct writer w = writer_over(list, sizeof list);
+    struct council_proposal out;
+    for (uint8_t i = 0; i < count; i++)
+        council_vouch_write(&w, &(struct council_vouch){{{i}}, {(const uint8_t *)owner, strlen(owner)}});
+    return again(&(struct council_proposal){.act = 16, .lasts_ms = 60000, .list = {list, w.size - cut}}, &out);
+}
+
+static void vouches_and_mirrors_are_whole_and_plain(void **state)
+{
+    assert_int_equal(read_vouches(64, "anna", 0), CORE_ERR_OK);
+    assert_int_equal(read_vouches(1, "", 0), CORE_ERR_OK);
+    assert_int_equal(read_vouches(65, "anna", 0), CORE_ERR_MALFORMED);
+    assert_int_equal(read_vouches(0, "anna", 0), CORE_ERR_MALFORMED);
+    assert_int_equal(read_vouches(2, "anna", 1), CORE_ERR_MALFORMED);
+    assert_int_equal(read_vouches(1, "a\033[2J", 0), CORE_ERR_MALFORMED);
+    assert_int_equal(read_vouches(1, "a name of 32 bytes, one too many", 0), CORE_ERR_MALFORMED);
+    struct council_proposal p = {.act = 17, .lasts_ms = 60000, .list = {(const uint8_t *)"http://a file:///b", 8}};
+    struct council_proposal out;
+    assert_int_equal(again(&p, &out), CORE_ERR_OK);
+    assert_true(out.act == COUNCIL_MIRRORS && out.list.size == 8);
+    p.list.size = 18;
+    assert_int_equal(again(&p, &out), CORE_ERR_MALFORMED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_are_plain),        cmocka_unit_test(times_and_acts_have_limits),
         cmocka_unit_test(values_are_whole),       cmocka_unit_test(members_that_stay_are_whole),
         cmocka_unit_test(a_mesh_has_one_council),
+        cmocka_unit_test(rounds_and_deadlines_have_limits),
+        cmocka_unit_test(vouches_and_mirrors_are_whole_and_plain),
     };
     if (sign_start() != CORE_ERR_OK) return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

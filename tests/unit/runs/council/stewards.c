@@ -150,6 +150,26 @@ static struct council_proposal start(const struct core_hash *of, uint32_t stewar
     return (struct council_proposal){.act = COUNCIL_START, .description = {bytes, w.size}};
 }
 
+static struct council_proposal about(enum council_act act, const struct core_hash *run, uint64_t number)
+{
+    return (struct council_proposal){.act = act, .object = *run, .value = number};
+}
+
+static struct slice text(const char *word)
+{
+    return (struct slice){(const uint8_t *)word, strlen(word)};
+}
+
+// For the guests with the numbers from `last` down to `first`.
+static struct council_proposal vouch(uint8_t first, uint8_t last, const char *owner)
+{
+    static uint8_t bytes[STATEMENT_BODY];
+    struct writer w = writer_over(bytes, sizeof bytes);
+    for (uint8_t guest = last; guest >= first; guest--)
+        council_vouch_write(&w, &(struct council_vouch){{{guest}}, text(owner)});
+    return (struct council_proposal){.act = COUNCIL_VOUCH, .list = {bytes, w.size}};
+}
+
 static void it_takes_more_than_two_thirds(void **state)
 {
     begin(6, true);
@@ -187,8 +207,8 @@ static void nobody_has_a_power_alone(void **state)
 static void a_private_council_has_none_of_the_new_acts(void **state)
 {
     begin(4, false);
-    for (enum council_act act = COUNCIL_HONEST; act <= COUNCIL_REPLACE; act++)
-        assert_null(opens(0, (struct council_proposal){.act = act}));
+    for (enum council_act act = COUNCIL_HONEST; act <= COUNCIL_MIRRORS; act++)
+        assert_null(opens(0, act == COUNCIL_VOUCH ? vouch(1, 1, "anna") : about(act, &mesh, 1000)));
     assert_non_null(opens(0, end));
 }
 
@@ -311,6 +331,105 @@ static int by_id(const void *a, const void *b)
     return id_compare(&((const struct core_key *)a)->id, &((const struct core_key *)b)->id);
 }
 
+static void no_other_proposal_keeps_out_an_end(void **state)
+{
+    const struct council_proposal other = about(COUNCIL_HONEST, &mesh, 1);
+    uint32_t open = 0;
+    begin(4, true);
+    while (opens(0, other)) open++;
+    assert_true(open && council_is_busy_with(job, &keys[0].id, COUNCIL_START));
+    assert_false(council_is_busy_with(job, &keys[0].id, COUNCIL_END));
+    for (uint32_t i = 0; i < open; i++) assert_non_null(opens(0, end));
+    assert_null(opens(0, end));  // they have their own limit
+    for (uint32_t i = 0; i < COUNCIL_DAILY_MAX; i++) assert_true(closes(opens(3, other), 0, 0x9, false));
+    assert_null(opens(3, other));
+    assert_int_equal(adopt(end, 0xe)->outcome, COUNCIL_ADOPTED);
+    assert_non_null(opens(3, end));
+
+    begin(4, false);  // a private council keeps its one limit
+    while (opens(0, (struct council_proposal){.act = COUNCIL_DROP, .name = text("a")})) continue;
+    assert_null(opens(0, end));
+}
+
+static void vouches_add_up_change_and_end(void **state)
+{
+    struct council_vouch all[COUNCIL_VOUCHED_MAX];
+    begin(4, true);
+    const uint64_t first = adopt(vouch(2, 3, "anna"), 0x7)->closed;
+    assert_true(closes(opens(0, vouch(9, 9, "refused")), 0, 0x6, false));
+    adopt(vouch(1, 2, "bo"), 0x7);
+    assert_int_equal(council_vouches(job, first - 1, all), 0);
+    assert_int_equal(council_vouches(job, first, all), 2);
+    assert_int_equal(council_vouches(job, height, all), 3);
+    for (uint8_t i = 0; i < 3; i++) assert_true(all[i].guest.bytes[0] == i + 1 && all[i].owner.size == (i < 2 ? 2 : 4));
+    adopt(vouch(2, 5, ""), 0x7);
+    assert_true(council_vouches(job, height, all) == 1 && all[0].guest.bytes[0] == 1);
+
+    assert_int_equal(adopt(vouch(1, 63, "c"), 0x7)->outcome, COUNCIL_ADOPTED);
+    assert_int_equal(adopt(vouch(64, 65, "c"), 0x7)->outcome, COUNCIL_VOID);
+    assert_int_equal(council_vouches(job, height, all), 63);
+    assert_int_equal(adopt(vouch(1, 64, "c"), 0x7)->outcome, COUNCIL_ADOPTED);
+    assert_int_equal(adopt(vouch(64, 64, "d"), 0x7)->outcome, COUNCIL_ADOPTED);
+    assert_int_equal(council_vouches(job, height, all), 64);
+}
+
+static void the_last_adopted_mirrors_hold(void **state)
+{
+    struct council_proposal p = {.act = COUNCIL_MIRRORS, .list = text("https://a.example http://b.example")};
+    begin(4, true);
+    assert_int_equal(council_mirrors(job).size, 0);
+    adopt(p, 0x7);
+    assert_true(closes(opens(0, (struct council_proposal){.act = COUNCIL_MIRRORS}), 0, 0x6, false));
+    assert_int_equal(council_mirrors(job).size, p.list.size);
+    assert_memory_equal(council_mirrors(job).data, p.list.data, p.list.size);
+    adopt((struct council_proposal){.act = COUNCIL_MIRRORS}, 0x7);
+    assert_int_equal(council_mirrors(job).size, 0);
+}
+
+static void a_run_gets_the_new_motions_that_it_asks_for(void **state)
+{
+    const uint32_t acts_of_2_0 = 1 << COUNCIL_HONEST | 1 << COUNCIL_BACK | 1 << COUNCIL_END;
+    struct core_hash run;
+    struct council_motion m;
+    begin(4, true);
+    adopt(vouch(1, 1, "anna"), 0x7);  // heights 1 and 2
+    adopt(vouch(2, 2, "bo"), 0x7);
+    adopt(start(&mesh, 0xf, &run), 0x7);  // 5 and 6
+    adopt(about(COUNCIL_ROUNDS, &run, 500), 0x7);
+    adopt(about(COUNCIL_ROUNDS, &mesh, 9), 0x7);  // 9 and 10, for another run
+    adopt((struct council_proposal){.act = COUNCIL_MIRRORS}, 0x7);
+    adopt(about(COUNCIL_DEADLINE, &run, 9000), 0x7);  // 13 and 14
+    adopt(vouch(1, 1, ""), 0x7);
+    assert_false(council_has_ended(job, &run));
+    adopt(about(COUNCIL_END, &run, 0), 0x7);  // 17 and 18
+    static const struct council_motion expected[] = {{.act = COUNCIL_VOUCH, .serial = 6},
+                                                     {.act = COUNCIL_ROUNDS, .serial = 8, .value = 500},
+                                                     {.act = COUNCIL_DEADLINE, .serial = 14, .value = 9000},
+                                                     {.act = COUNCIL_VOUCH, .serial = 16},
+                                                     {.act = COUNCIL_END, .serial = 18}};
+    m.serial = 0;
+    for (size_t i = 0; i < sizeof expected / sizeof *expected; i++) {
+        assert_true(council_motion_after(job, &run, m.serial, UINT32_MAX, &m));
+        assert_true(m.act == expected[i].act && m.serial == expected[i].serial && m.value == expected[i].value);
+    }
+    assert_true(council_motion_after(job, &run, 0, acts_of_2_0, &m) && m.act == COUNCIL_END);
+    assert_true(council_has_ended(job, &run) && !council_has_ended(job, &mesh));
+}
+
+static void a_run_is_refused_only_once_its_votes_are_lost(void **state)
+{
+    struct core_hash run;
+    begin(4, true);
+    const struct council_proposal p = start(&mesh, 0xf, &run);
+    assert_false(council_has_refused(job, &run));
+    const struct council_item *first = opens(0, p);
+    const struct council_item *second = opens(1, p);
+    assert_true(closes(first, 0, 0x6, false) && !council_has_refused(job, &run));
+    assert_true(closes(second, 0, 0x6, false) && council_has_refused(job, &run));
+    adopt(p, 0x7);
+    assert_false(council_has_refused(job, &run));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -324,6 +443,11 @@ int main(void)
         cmocka_unit_test(a_run_is_for_this_mesh_and_its_seats),
         cmocka_unit_test(motions_come_in_the_order_of_closing),
         cmocka_unit_test(replacements_in_force_strand_a_run),
+        cmocka_unit_test(no_other_proposal_keeps_out_an_end),
+        cmocka_unit_test(vouches_add_up_change_and_end),
+        cmocka_unit_test(the_last_adopted_mirrors_hold),
+        cmocka_unit_test(a_run_gets_the_new_motions_that_it_asks_for),
+        cmocka_unit_test(a_run_is_refused_only_once_its_votes_are_lost),
     };
     if (sign_start() || outbox_open(&out, 1024, 1 << 20)) return 1;
     for (uint8_t i = 0; i < (uint8_t)KEYS; i++) keys[i] = sign_key_from_seed((uint8_t[CORE_SEED_SIZE]){i});
