@@ -200,7 +200,7 @@ static void senders_wait_for_their_readers(void **state)
 // libzmq delivers no part of a message before its last one.
 static void a_member_that_ignores_the_window_is_let_go(void **state)
 {
-    enum { PART = 1 << 20, PARTS = 120 };
+    enum { PART = 1 << 20, PARTS = 56 + WIRE_FRAME_MAX / PART };
     static uint8_t part[PART];
     void *dealer = open_link()->channels[CHANNEL_CONTROL].dealer;
     for (int i = 0; i <= PARTS; i++)

@@ -27,6 +27,11 @@ static struct card card_of(uint32_t n, const char *mesh_name)
     return card;
 }
 
+static struct slice slice_of(const char *text)
+{
+    return (struct slice){(const uint8_t *)text, strlen(text)};
+}
+
 static int setup(void **state)
 {
     if (sign_start()) return 1;
@@ -109,8 +114,12 @@ static void the_largest_charter_and_link_fit(void **state)
     assert_int_equal(charter_decode((struct slice){bytes, charter_encode(&charter, bytes)}, &other), CORE_ERR_OK);
     assert_int_equal(roster_build(&revoked.roster, &other, (struct slice){0}), CORE_ERR_OK);
     revoked.roster.serial = 7;
-    const size_t length = public_link_encode(&charter.id, &revoked.roster, (struct slice){0}, text);
+    char mirrors[MIRRORS_TEXT_SIZE];
+    for (int i = 0; i < MIRRORS_MAX; i++) snprintf(mirrors + i * MIRROR_SIZE, MIRROR_SIZE, "http://%0120d", i);
+    for (int i = 1; i < MIRRORS_MAX; i++) mirrors[i * MIRROR_SIZE - 1] = ' ';
+    const size_t length = public_link_encode(&charter.id, &revoked.roster, slice_of(mirrors), text);
     assert_int_equal(public_link_decode(text, &link, why), CORE_ERR_OK);
+    assert_string_equal(link.mirrors, mirrors);
     assert_true(hash_equal(&link.mesh, &charter.id) && link.roster.serial == 7 && link.roster.count == 16);
     assert_true(address_equal(&link.roster.stewards[15].addresses.items[1], &at.items[1]));
     text[length - 1] = '\0';
@@ -182,6 +191,36 @@ static void an_address_has_one_block(void **state)
     assert_false(address_block_of("", block) || address_block_of("example.org", block));
 }
 
+static size_t link_body(const char *mirrors, uint8_t body[PUBLIC_LINK_MAX], struct public_link *link, enum core_err *err)
+{
+    const struct token_form form = {.prefix = "mycelpublic1", .noun = "link", .body_max = PUBLIC_LINK_MAX};
+    char text[PUBLIC_LINK_TEXT_MAX], why[TOKEN_WHY_MAX];
+    size_t size;
+    assert_int_equal(roster_build(&revoked.roster, &charter, (struct slice){0}), CORE_ERR_OK);
+    public_link_encode(&charter.id, &revoked.roster, slice_of(mirrors), text);
+    assert_int_equal(token_text_decode(&form, text, body, &size, why), CORE_ERR_OK);
+    *err = public_link_decode(text, link, why);
+    return size;
+}
+
+static void mirrors_follow_the_link_of_2_0(void **state)
+{
+    static const char mirrors[] = "https://a.example/run http://b.example";
+    static struct public_link link;
+    uint8_t plain[PUBLIC_LINK_MAX], longer[PUBLIC_LINK_MAX];
+    enum core_err err;
+    const size_t size = link_body(mirrors, longer, &link, &err) - strlen(mirrors);
+    assert_true(!err && link.roster.count == 4);
+    assert_string_equal(link.mirrors, mirrors);
+    assert_int_equal(link_body("", plain, &link, &err), size);
+    assert_true(!err && !link.mirrors[0]);
+    assert_int_equal(size, CORE_HASH_SIZE + 4 + 1 + 4 * (CORE_ID_SIZE + 3 + strlen("192.0.2.1:1")));
+    assert_memory_equal(longer, plain, size);
+    assert_memory_equal(longer + size, mirrors, strlen(mirrors));
+    link_body("https://a.example file:///b", longer, &link, &err);
+    assert_int_equal(err, CORE_ERR_MALFORMED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +232,7 @@ int main(void)
         cmocka_unit_test_setup(a_certificate_counts_by_the_roster, setup),
         cmocka_unit_test_setup(a_guest_is_no_member_and_a_private_mesh_has_none, setup),
         cmocka_unit_test(an_address_has_one_block),
+        cmocka_unit_test_setup(mirrors_follow_the_link_of_2_0, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

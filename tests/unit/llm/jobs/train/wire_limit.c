@@ -10,7 +10,7 @@ static bool shards_fit(uint64_t elements, uint32_t members, uint32_t packed)
     const uint32_t shards = tree_shard_count(members, elements);
     for (uint32_t shard = 0; shard < shards; shard++) {
         uint64_t first;
-        if (sum_bytes(sum_bits_of(packed, members), tree_shard_range(elements, shards, shard, &first)) > 64 << 20)
+        if (sum_bytes(sum_bits_of(packed, members), tree_shard_range(elements, shards, shard, &first)) > 256 << 20)
             return false;
     }
     return true;
@@ -29,9 +29,9 @@ static void the_limit_is_where_a_shard_outgrows_its_message(void **state)
 
 static void a_run_admits_members_only_within_the_limit(void **state)
 {
-    assert_int_equal(wire_limit_places(&(struct run_spec){.elements = 1700000000}, 1), 1);
-    assert_int_equal(wire_limit_places(&(struct run_spec){.elements = 494000000}, 1), 5);
-    assert_int_equal(wire_limit_places(&(struct run_spec){.elements = 300000000}, 1), RUN_MEMBERS_MAX);
+    assert_int_equal(wire_limit_places(&(struct run_spec){.elements = 6800000000}, 1), 1);
+    assert_int_equal(wire_limit_places(&(struct run_spec){.elements = 1976000000}, 1), 5);
+    assert_int_equal(wire_limit_places(&(struct run_spec){.elements = 1200000000}, 1), RUN_MEMBERS_MAX);
 }
 
 int main(void)
