@@ -4,6 +4,7 @@
 
 #include "llm/model/files/unfuse.h"
 #include "llm/model/files/base.h"
+#include "llm/model/files/blank.h"
 #include "llm/model/files/join.h"
 
 // Ends before the weights: they are read elsewhere.
@@ -32,6 +33,35 @@ static void read_values(const struct gguf *g)
     for (uint32_t i = 0; i < count; i++) write_nothing(&sum, tensors[i].data.data, tensors[i].data.size);
 }
 
+// The file as a blank model, and as the tokenizer of a new one.
+static void read_blank(struct slice file)
+{
+    char why[CONFIG_WHY_SIZE] = "";
+    struct model_base *base;
+    struct model_config config = *config_preset("135m");
+    struct writer made = {0};
+    if (!model_base_open_any(&base, file, why)) {
+        (void)!model_base_fits(base, &config, why);
+        check(!model_base_is_blank(base) || config_check(model_base_config(base), why) == CORE_ERR_OK);
+        model_base_close(base);
+    }
+    if (!blank_make(file, &config, &made, why)) {
+        check(!model_base_open_any(&base, (struct slice){made.data, made.size}, why));
+        check(model_base_is_blank(base) && !model_base_fits(base, &config, why));
+        model_base_close(base);
+    }
+    free(made.data);
+}
+
+static struct slice blank_file(struct slice vocabulary)
+{
+    char why[CONFIG_WHY_SIZE];
+    struct model_config config = *config_preset("135m");
+    struct writer file = {0};
+    check(!blank_make(vocabulary, &config, &file, why));
+    return (struct slice){file.data, file.size};
+}
+
 static void read_file(struct slice file)
 {
     char why[CONFIG_WHY_SIZE] = "";
@@ -45,6 +75,7 @@ static void read_file(struct slice file)
     read_values(g);
     if (unfuse_any(g)) (void)!gguf_join(&file, 1, write_nothing, &sum, why);
     gguf_close(g);
+    read_blank(file);
     if (model_base_open(&base, file, why)) return;
     const struct export_sink sink = {begin_nothing, write_nothing, &sum};
     const struct export_order order = {.base = base, .form = EXPORT_SAFETENSORS, .type = HIP_WEIGHT_F16};
@@ -73,7 +104,7 @@ static struct slice joined_file(void)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    enum { MADE = 4 };
+    enum { MADE = 5 };
     static const enum model_family forms[] = {FAMILY_LLAMA, FAMILY_GPT2, FAMILY_QWEN3_EXPERTS};
     static struct slice made[MADE];
     for (uint32_t i = 0; i < 3 && !made[i].data; i++) {
@@ -82,7 +113,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (i == 0) config.rope_scaling = (struct rope_scaling){8, 1, 4, 8192};
         made[i] = tiny_model(&config, HIP_WEIGHT_Q8_0, 1);
     }
-    if (!made[MADE - 1].data) made[MADE - 1] = joined_file();
+    if (!made[3].data) made[3] = joined_file();
+    if (!made[4].data) made[4] = blank_file(made[0]);
     const struct slice good = made[size % MADE];  // what is left of the last edit says which
     if (size && data[0] == 'G') {
         read_file((struct slice){data, size});

@@ -1,5 +1,5 @@
 // The decoders of a public run's objects. The input changes a valid one, or replaces it: that gives an error, or an
-// object that encodes again to the same bytes. The first byte chooses the object.
+// object that encodes again to the same bytes. The first byte chooses the object, and its run's rules.
 #include "core/check.h"
 #include "fuzz/any_signature.h"
 #include "fuzz/input.h"
@@ -18,6 +18,10 @@ static void write_reports(struct writer *w, bool is_single)
 {
     static uint8_t bytes[STEWARDS][PUBLIC_REPORT_LIMIT];
     static struct public_reports reports = {.count = STEWARDS - 1};
+    static const struct public_motion newer[] = {
+        {.kind = PUBLIC_SET_VOUCHES, .serial = 2, .vouches = {2, {{{{1}}, 7}, {{{2}}, 8}}}},
+        {.kind = PUBLIC_SET_ROUNDS, .serial = 2, .value = 9},
+        {.kind = PUBLIC_SET_DEADLINE, .serial = 2, .value = 900}};
     for (uint32_t i = 0; i < reports.count; i++) {
         struct writer one = writer_over(bytes[i], sizeof bytes[i]);
         reports.items[i] = (struct public_report){.run = opener.run,
@@ -25,8 +29,11 @@ static void write_reports(struct writer *w, bool is_single)
                                                   .held = 6,
                                                   .time_ms = 5,
                                                   .motion = {.kind = PUBLIC_GO_BACK, .serial = 2},
+                                                  .rules = opener.rules,
+                                                  .waiting = 3,
                                                   .result_count = 1,
                                                   .results = {{1, 0, {{{3}}, 2.5}}}};
+        if (opener.rules) reports.items[i].motion = newer[i];
         public_report_encode(&one, &reports.items[i], &keys[i]);
         reports.items[i].bytes = (struct slice){bytes[i], one.size};
     }
@@ -45,13 +52,18 @@ static void write_spec(struct writer *w)
                                                    .deadline_ms = 1000,
                                                    .val_windows = 1,
                                                    .member_count = 1,
-                                                   .members = {{.id = {{0xf0}}, .weight = 1, .fresh = true}}},
-                                      .copies = 14};
+                                                   .members = {{.id = {{0xf0}}, .weight = 1, .fresh = true}}}};
     struct core_hash run;
-    *spec_model(&spec.training) = *config_preset("small");
+    *spec_model(&spec.training) = *config_preset(opener.rules ? "135m" : "small");
     spec.training.hyper = hyper_defaults();
     spec.training.hyper.carry_state = false;
     spec.training.hyper.residual_decay = 0;
+    spec.training.hyper.muon_factor = spec.training.hyper.muon_beta = opener.rules ? 0.5f : 0;
+    spec.training.kernel_spec = hip_spec_hash(HIP_PROFILE_REPRO_INT8);
+    spec.training.has_base = model_spec_of(&spec.training)->is_blank = opener.rules;
+    *spec_shards(&spec.training) = (struct data_shards){.count = opener.rules ? 9 : 0, .width = 4, .stride = 5};
+    spec.rules = opener.rules;
+    spec.copies = opener.rules ? 0 : 14;
     spec.stewards = opener.stewards;
     public_spec_plan_waits(&spec);
     public_spec_encode(w, &spec, keys, &run);
@@ -69,7 +81,9 @@ static bool read_spec(struct slice bytes)
     public_manifest_first(&first, &spec, &run);
     public_manifest_encode(&w, &first);
     check(!w.overflowed && !public_manifest_decode((struct slice){room, w.size}, &first));
-    check(public_unit_tokens(&spec) > 0 && public_wrong_chance(public_units(&spec, spec.training.rounds, spec.honest), spec.honest) >= 0);
+    const uint32_t units = public_units(&spec, spec.training.rounds, spec.honest);
+    check(public_unit_tokens(&spec) > 0 && public_wrong_chance(units, spec.honest) >= 0);
+    check(spec.copies || spec.training.rounds * public_wrong_chance(units, spec.honest) < PUBLIC_WRONG_UNITS);
     return true;
 }
 
@@ -117,6 +131,9 @@ static void write_valid(struct writer *w, enum object object)
         {.guest = {{1}}, .kind = PUBLIC_SEALED, .commitment = {{5}}},
         {.guest = {{1}}, .round = 1, .kind = PUBLIC_CONTESTING, .unit = 1, .result = result}};
     struct public_case cases[] = {{.round = 1, .unit = 1}, {.round = 1, .unit = 2, .is_challenge = true}};
+    struct public_support supports[] = {{0, 1, {{1}}}, {0, 1, {{2}}}};
+    const struct public_state state = {2, 2, 2, guests, claims, cases, opener.rules, 2, supports, {1, {{{{1}}, 7}}}};
+    cases[1].is_check = opener.rules;
     if (object == SPEC) write_spec(w);
     if (object == GUEST_RECORD) write_guest_record(w);
     if (object == MANIFEST) public_manifest_encode(w, &opener);
@@ -125,7 +142,7 @@ static void write_valid(struct writer *w, enum object object)
     if (object == SEALS) public_list_encode(w, &(struct public_list){PUBLIC_SEALS, 2, .seals = seals});
     if (object == OPENINGS) public_list_encode(w, &(struct public_list){PUBLIC_OPENINGS, 2, .openings = openings});
     if (object == REPORT || object == REPORTS) write_reports(w, object == REPORT);
-    if (object == STATE) public_state_encode(w, &(struct public_state){2, 2, 2, guests, claims, cases});
+    if (object == STATE) public_state_encode(w, &state);
 }
 
 // False: the decoder refuses the bytes.
@@ -179,7 +196,11 @@ static void set_up(void)
                                       .verdicts = {{0, 1, {{{3}}, 2.5}}},
                                       .step = {{4}},
                                       .model = {.trained = 1, .units = 1, .params = {{5}}, .tensors = 2},
-                                      .state = {{6}}};
+                                      .state = {{6}},
+                                      .rounds = 3,
+                                      .deadline_ms = 1000,
+                                      .is_vouched_only = true,
+                                      .unchecked = 1};
     for (uint8_t i = 0; i < (uint8_t)STEWARDS; i++) opener.stewards.ids[i] = keys[i].id = (struct core_id){{0xf0, i}};
 }
 
@@ -190,6 +211,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct reader in = reader_over(data, size);
     const uint8_t first = read_u8(&in);
     const enum object object = first % OBJECTS;
+    opener.rules = first / OBJECTS % 2;
     struct writer w = writer_over(valid, sizeof valid), out = writer_over(again, sizeof again);
     write_valid(&w, object);
     struct slice bytes = {data + in.at, size - in.at};

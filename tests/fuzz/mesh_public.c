@@ -1,10 +1,11 @@
 // Any bytes as a card, a charter, a guest's certificate and a public link, with every signature valid; also as changes
-// to a valid charter. What decodes is encoded again to the same bytes.
+// to a valid charter and to a link's mirrors. What decodes is encoded again to the same bytes.
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/check.h"
 #include "fuzz/any_signature.h"
+#include "fuzz/input.h"
 #include "mesh/address_block.h"
 #include "mesh/identity/certificate.h"
 #include "mesh/identity/public_link.h"
@@ -32,7 +33,9 @@ static void as_text(const char *text)
     (void)address_block_of(text, block);
     (void)!card_text_decode(text, &card, why);
     if (public_link_decode(text, &link, why)) return;
-    public_link_encode(&link.mesh, &link.roster, (struct slice){(const uint8_t *)link.mirrors, strlen(link.mirrors)}, again);
+    const struct slice mirrors = {(const uint8_t *)link.mirrors, strnlen(link.mirrors, sizeof link.mirrors)};
+    check(mirrors_read(mirrors, &(struct mirrors){0}));
+    public_link_encode(&link.mesh, &link.roster, mirrors, again);
     check(public_link_decode(again, &link, why) == CORE_ERR_OK);
 }
 
@@ -59,6 +62,21 @@ static void as_link_body(struct slice bytes)
     as_text(text);
 }
 
+static void as_mirrors_of_link(struct slice bytes)
+{
+    static struct roster roster;
+    static struct public_link link;
+    char text[PUBLIC_LINK_TEXT_MAX], why[TOKEN_WHY_MAX];
+    uint8_t mirrors[2 * MIRRORS_TEXT_SIZE] = "https://a.example/run http://b.example";
+    struct reader in = reader_over(bytes.data, bytes.size);
+    const struct slice changed = {mirrors, input_spoil(&in, mirrors, strlen((char *)mirrors), sizeof mirrors)};
+    check(roster.count || roster_build(&roster, &valid, (struct slice){0}) == CORE_ERR_OK);
+    public_link_encode(&valid.id, &roster, changed, text);
+    const bool is_read = public_link_decode(text, &link, why) == CORE_ERR_OK;
+    check(is_read == mirrors_read(changed, &(struct mirrors){0}));
+    check(!is_read || (strlen(link.mirrors) == changed.size && memcmp(link.mirrors, mirrors, changed.size) == 0));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct slice bytes = {data, size};
@@ -72,6 +90,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check(certificate_verify(bytes, &valid, NULL, 0, &certificate) != CORE_ERR_OK);
     as_charter(bytes);
     as_link_body(bytes);
+    as_mirrors_of_link(bytes);
     const size_t whole = charter_encode(&valid, again);
     for (size_t i = 0; i + 3 <= size; i += 3) again[(size_t)(data[i] << 8 | data[i + 1]) % whole] = data[i + 2];
     as_charter((struct slice){again, whole});

@@ -1,6 +1,7 @@
 // A public mesh's council among stewards that lie (job_mesh.h): one proposes, all vote yes, and all sign. The first
 // byte chooses the act.
 #include "fuzz/job_mesh.h"
+#include "core/mirrors.h"
 #include "runs/council/council.h"
 
 static struct council_proposal proposal;
@@ -41,13 +42,18 @@ static bool driver_look(struct member *m)
     say_once(m, item->opened, COUNCIL_VOTES, (struct slice){body, w.size});
     if (item->closed) say_once(m, item->opened, COUNCIL_SIGNS, (struct slice){body, CORE_SIG_SIZE});
     (void)council_motion_after(m->job, &item->run, 0, UINT32_MAX, &motion);
+    check(council_vouches(m->job, UINT64_MAX, (struct council_vouch[COUNCIL_VOUCHED_MAX]){0}) <= 1);
+    check(council_mirrors(m->job).size < MIRRORS_TEXT_SIZE);
     check(chain_members(m->job->chain) == MEMBERS);
     return item->outcome == COUNCIL_ADOPTED || item->outcome == COUNCIL_VOID;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const enum council_act acts[] = {COUNCIL_REPLACE, COUNCIL_START, COUNCIL_END, COUNCIL_HONEST, COUNCIL_BACK};
+    static const enum council_act acts[] = {COUNCIL_REPLACE,  COUNCIL_START, COUNCIL_END,
+                                            COUNCIL_HONEST,   COUNCIL_BACK,  COUNCIL_ROUNDS,
+                                            COUNCIL_DEADLINE, COUNCIL_VOUCH, COUNCIL_MIRRORS};
+    static const uint8_t vouch[CORE_ID_SIZE + 4 + 1] = {[CORE_ID_SIZE] = 1, [CORE_ID_SIZE + 4] = 'a'};
     struct reader in = reader_over(data, size);
     struct council_spec spec = {.model = LEDGER_BYZANTINE, .turn = 1, .founder_count = MEMBERS, .is_public = true};
     uint8_t bytes[1024];
@@ -61,7 +67,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                          .lasts_ms = 600000,
                                          .description = {bytes, w.size},
                                          .member = spec.founders[MEMBERS - 1],
-                                         .joins = {{1}}};
+                                         .joins = {{1}},
+                                         .value = 1000,
+                                         .list = {(const uint8_t *)"http://a", 8}};
+    if (proposal.act == COUNCIL_VOUCH) proposal.list = (struct slice){vouch, sizeof vouch};
     const bool ended = mesh_run(&council_kind, &run, (struct slice){bytes, w.size}, &in);
     check(ended || size > 1);  // without faults the fuzzer must reach the end
     return 0;
