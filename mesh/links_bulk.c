@@ -27,6 +27,7 @@ struct bulk *bulk_engine(struct links *l)
     struct bulk_options o = {.mesh = &l->options.charter->id,
                              .listen = l->options.listen,
                              .no_listener = l->options.no_listener,
+                             .has_strangers = !l->sockets.is_private,
                              .ways = l->options.bulk_ways,
                              .pool_bytes = POOL_BYTES,
                              .upload = l->options.upload,

@@ -357,13 +357,26 @@ static enum core_err take_step(struct trainer *t, const struct train_task *task,
     return err;
 }
 
+// Muon has no second moments, so a processor needs no memory for their pages.
+static void zero_second_moments(struct trainer *t, const struct hyper_parameters *hyper)
+{
+    uint64_t from = 0;
+    for (uint32_t i = 0; i < tensors_count(&t->config); i++) {
+        const struct tensor tensor = tensors_at(&t->config, i);
+        if (!is_muons(t, hyper, &tensor)) continue;
+        if (from < tensor.offset) hip_zero(t->stream, t->v + from, (tensor.offset - from) * sizeof(float));
+        from = tensor.offset + tensor.count;
+    }
+    hip_zero(t->stream, t->v + from, (t->elements - from) * sizeof(float));
+}
+
 // Moments and residual on the device; NULL: no moments, and the residual isn't read.
-static void give_state(struct trainer *t, const struct inner_state *state)
+static void give_state(struct trainer *t, const struct hyper_parameters *hyper, const struct inner_state *state)
 {
     const size_t bytes = t->elements * sizeof(float);
     if (!state) {
         hip_zero(t->stream, t->m, bytes);
-        hip_zero(t->stream, t->v, bytes);
+        zero_second_moments(t, hyper);
         return;
     }
     check(state->elements == t->elements);
@@ -472,7 +485,7 @@ enum core_err trainer_train(struct trainer *trainer, const struct train_task *ta
     enum core_err err = state ? open_state(t) : CORE_ERR_OK;
     if (err) return err;
     hip_upload(t->stream, t->params, task->params, bytes);
-    give_state(t, state);
+    give_state(t, task->hyper, state);
     err = check_vector(t, t->params);
     if (!err && state) err = check_vector(t, t->residual);
     if (!err) err = take_steps(t, task, state ? state->steps : 0, result);
@@ -498,7 +511,7 @@ enum core_err trainer_train_local(struct trainer *trainer, const struct train_ta
     enum core_err err = open_state(t);
     if (err) return err;
     hip_upload(t->stream, t->params, params, bytes);
-    give_state(t, state);
+    give_state(t, task->hyper, state);
     err = take_steps(t, task, state->steps, result);
     if (!err) err = check_vector(t, t->params);
     float *before = t->may_fail ? malloc(bytes) : NULL;

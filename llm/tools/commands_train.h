@@ -13,7 +13,9 @@
 static const char train_help[] =
     "Prints the plan, then a line per round. After Ctrl-C the run continues (exit status 130). Up to 64 peers train "
     "in a run.\n"
-    "A new model trains " DEFAULT_OF(ROUNDS) " rounds of " DEFAULT_OF(STEPS) " steps at the rate " DEFAULT_OF(RATE) ". "
+    "The presets small and baby read bytes; 135m, 360m and 1b read tokens. "
+    "A new model trains " DEFAULT_OF(ROUNDS) " rounds of " DEFAULT_OF(STEPS) " steps, with Muon at a rate that "
+    "falls with its width, or with AdamW at " DEFAULT_OF(RATE) ". "
     "An existing model trains " DEFAULT_OF(TUNING_ROUNDS) " rounds of " DEFAULT_OF(TUNING_STEPS) " steps "
     "at " DEFAULT_OF(RATE) ", with --full at " DEFAULT_OF(FULL_RATE) ". "
     "Without --seed, a short text (docs/data.md) gets the rounds that its length needs, "
@@ -39,7 +41,7 @@ static const struct flag train_flags[] = {
     {"answer", 0, FLAG_TEXT, "COLUMN", "column or field of the answers: name or letter", false},
     {"held-out", 0, FLAG_FILE, "FILE", "text for measuring the loss (last tenth of --data)", false},
     {"test", 0, FLAG_FILE, "FILE", "count right answers to its rows, before and after", false},
-    {"model", 0, FLAG_FILE, "NAME|FILE", "small, baby, a file, or a name in 'model ls' (small)", false},
+    {"model", 0, FLAG_FILE, "NAME|FILE", "a preset, a file, or a name in 'model ls' (small)", false},
     {"lora", 0, FLAG_COUNT, "RANK", "LoRA: rank of an existing model's adapter " USUAL(LORA_RANK), false},
     {"half", 0, FLAG_SWITCH, NULL, "half the traffic, for slightly less progress", false},
     {"no-search", 0, FLAG_SWITCH, NULL, "the result won't answer from the texts themselves", false},

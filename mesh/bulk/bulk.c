@@ -376,6 +376,7 @@ void bulk_disallow(struct bulk_channel *channel, uint64_t bytes)
 bool bulk_allowed(void *context, size_t bytes)
 {
     struct bulk_channel *channel = context;
+    if (channel->bulk->options.has_strangers && bytes > WIRE_STRANGER_FRAME_MAX) return false;
     // As the sender counts: any credit that is left lets one more message go.
     return atomic_fetch_sub(&channel->allowance, (int_fast64_t)bytes) > 0;
 }

@@ -59,6 +59,7 @@ struct bulk_options {
     const struct core_hash *mesh;
     struct address listen;  // for sealed channels; port 0, or one in use: any free one
     bool no_listener;
+    bool has_strangers;         // as a public mesh has: their messages have a lower limit
     uint32_t ways;              // bit 1 << LINK_WAY_*
     size_t pool_bytes;          // free memory kept for later messages
     int connect_ms;             // timeout of a connection and its proof

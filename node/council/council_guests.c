@@ -8,7 +8,7 @@
 #include "node/control/control_server.h"
 #include "node/council/council.h"
 
-enum { ENTRY_SIZE = COUNCIL_OWNER_MAX + 2 * CORE_ID_SIZE + 2 };
+enum { ENTRY_SIZE = COUNCIL_OWNER_MAX + 2 * CORE_ID_SIZE + 2, LIST_MOST = 3584 };
 
 // OWNER=ID, or with `withdraws` an ID alone. The owner's name stays in `entry`.
 static bool read_vouch(const char *entry, bool withdraws, struct council_vouch *vouch)
@@ -41,7 +41,9 @@ static bool read_vouches(struct session *s, const char *text, struct council_pro
         text += size + strspn(text + size, ", ");
     }
     p->list = (struct slice){bytes, w.size};
-    return true;
+    if (w.size <= LIST_MOST) return true;
+    session_fail(s, CORE_ERR_USAGE, "divide them between two proposals", "so many long names don't fit one proposal");
+    return false;
 }
 
 static bool read_mirrors(struct session *s, const char *text, struct council_proposal *p)

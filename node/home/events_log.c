@@ -42,6 +42,7 @@ static const char *const told[] = {
     "task.",
     "group.",
     "guest.",
+    "public.computed_again",
     "serve.server_ready",
     "serve.server_gone",
     "serve.used",

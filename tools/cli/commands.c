@@ -223,14 +223,15 @@ static const struct command commands[] = {
      "trust yes|no        whether a founder signs decisions about members\n"
      "rounds RUN N        set the number of a public run's rounds\n"
      "deadline RUN TIME   set the time for each of its rounds\n"
-     "vouch OWNER=ID,..   name the owners of a public mesh's guests; unvouch ID,.. undoes it\n"
-     "mirrors URL,..      name the web servers from which its guests may fetch, or: none\n"
+     "vouch OWNER=ID,..   name the owners of a public mesh's guests\n"
+     "unvouch ID,..       take that back\n"
+     "mirrors URL,..      name web servers that its guests may use, or: none\n"
      "honest RUN N        set the number of honest guests that a public run counts on\n"
      "back RUN ROUND      take a public run back to before that round\n"
      "replace PEER CARD   replace a steward by the holder of a card\n"
      "To propose a run, use 'mycel train --propose'; with --from RUN it replaces a run in progress. If more than "
      "half of the members agree, every peer carries out the decision (docs/mesh.md). A public mesh has only runs, "
-     "end and the last seven. They take more than two thirds of the stewards, whose votes are final.",
+     "end and the last eight. They take more than two thirds of the stewards, whose votes are final.",
      command_council_propose},
     {"council", "vote", "ID yes|no", 2, 2, false, NULL, 0, "vote; the last one counts (public mesh: the first)", NULL,
      command_council_vote},

@@ -193,12 +193,13 @@ void follow_print_plan(const struct output *out, const json_t *plan)
     const bool taught = field_text(plan, "base", NULL) != NULL;
     const char *own = field_text(plan, "private", NULL);
     if (own) printf("private    each peer learns from its own text called '%s', which stays there\n", own);
+    const char *data = field_text(plan, "data", own ? "here" : "new");
     if (taught)
-        printf("data       %.8s  %s tokens to train on, %s held out\n", field_text(plan, "data", "here"),
+        printf("data       %.8s  %s tokens to train on, %s held out\n", data,
                text_count(bytes, field_number(plan, "tokens", 0)),
                text_count(held, field_number(plan, "held_out_tokens", 0)));
     else
-        printf("data       %.8s  %s to train on, %s held out\n", field_text(plan, "data", "here"),
+        printf("data       %.8s  %s to train on, %s held out\n", data,
                text_bytes(bytes, field_number(plan, "bytes", 0)),
                text_bytes(held, field_number(plan, "held_out_bytes", 0)));
     print_data_plan(plan);

@@ -261,9 +261,10 @@ static enum core_err read_all(const struct hf_tokenizer *in, struct tokens *t, s
     return err;
 }
 
-static json_int_t higher(json_int_t highest, const json_t *id)
+static json_int_t higher(json_int_t highest, const json_t *value)
 {
-    return json_integer_value(id) > highest ? json_integer_value(id) : highest;
+    uint64_t id;
+    return json_whole(value, &id) && (json_int_t)id > highest ? (json_int_t)id : highest;
 }
 
 uint32_t hf_tokenizer_count(const struct hf_tokenizer *in)

@@ -159,7 +159,8 @@ void follow(struct session *s, uint64_t now_ms)
     struct run_status status;
     if (!f->run || !peer_run_find(f->runs->protocol->peer, &f->run->id, &status) || !status.head) return;
     double loss;
-    if (f->run->spec.has_base && !f->told_first && peer_run_loss(f->runs->protocol->peer, &f->run->id, 0, &loss)) {
+    if (run_spec_pretrained(&f->run->spec) && !f->told_first &&
+        peer_run_loss(f->runs->protocol->peer, &f->run->id, 0, &loss)) {
         json_t *line = round_json(f->runs, f->run, &status, 0);
         f->told_first = true;
         if (line) session_send(s, line);

@@ -206,7 +206,7 @@ static json_t *bits_json(const struct run_spec *spec, bool measured, double nats
 static json_t *first_bits_json(struct runs *runs, const struct local_run *run)
 {
     double loss = 0;
-    const bool measured = run->spec.has_base && peer_run_loss(runs->protocol->peer, &run->id, 0, &loss);
+    const bool measured = run_spec_pretrained(&run->spec) && peer_run_loss(runs->protocol->peer, &run->id, 0, &loss);
     return bits_json(&run->spec, measured, loss);
 }
 
@@ -369,7 +369,7 @@ json_t *round_json(struct runs *runs, const struct local_run *run, const struct 
     json_t *val_loss = round_loss(runs, run, status, round);
     put(o, "val_bits", bits_json(&run->spec, json_is_number(val_loss), json_number_value(val_loss)));
     put(o, "val_loss", val_loss);
-    if (run->spec.has_base) put(o, "first_bits", first_bits_json(runs, run));
+    if (run_spec_pretrained(&run->spec)) put(o, "first_bits", first_bits_json(runs, run));
     put(o, "tokens", json_integer((json_int_t)m.tokens));
     double seconds = note && before ? (double)(note->closed_ms - before->closed_ms) / 1000.0 : 0;
     put(o, "tokens_per_s", seconds > 0 ? json_number((double)(note->tokens - before->tokens) / seconds) : json_null());

@@ -11,6 +11,7 @@
 #include "llm/model/files/blank.h"
 #include "llm/model/files/error_text.h"
 #include "llm/model/files/hf_tokenizer.h"
+#include "llm/model/files/json.h"
 #include "llm/tools/hub/hub.h"
 #include "llm/tools/hub/name.h"
 #include "llm/tools/hub/transfer.h"
@@ -22,15 +23,10 @@ enum { TEXT_MAX = 128 << 20, WHY_SIZE = TRANSFER_WHY_SIZE };
 // Hugging Face's tokenizer.json and tokenizer_config.json, of which the second may be empty.
 static enum core_err convert(const struct slice texts[2], struct gguf_writer *out, char *why)
 {
-    struct hf_tokenizer in = {.tokenizer = json_loadb((const char *)texts[0].data, texts[0].size, JSON_ALLOW_NUL, NULL)};
-    if (texts[1].size) in.settings = json_loadb((const char *)texts[1].data, texts[1].size, JSON_ALLOW_NUL, NULL);
-    enum core_err err = CORE_ERR_OK;
-    if (!json_is_object(in.tokenizer))
-        err = error_text_say(why, CORE_ERR_MALFORMED, "expected a GGUF file, or a tokenizer.json");
-    else if (texts[1].size && !json_is_object(in.settings))
-        err = error_text_say(why, CORE_ERR_MALFORMED, "its tokenizer_config.json is no JSON object");
-    else
-        err = hf_tokenizer_read(&in, hf_tokenizer_count(&in), out, why);
+    struct hf_tokenizer in = {0};
+    enum core_err err = json_read(&in.tokenizer, texts[0], "tokenizer.json", why);
+    if (!err && texts[1].size) err = json_read(&in.settings, texts[1], "tokenizer_config.json", why);
+    if (!err) err = hf_tokenizer_read(&in, hf_tokenizer_count(&in), out, why);
     json_decref(in.tokenizer);
     json_decref(in.settings);
     return err;

@@ -71,8 +71,9 @@ function answering(s) {
 
 // What members vote on now.
 function voting(open) {
-  const shown = open.slice(0, 3).map((p) => [`${p.by} proposes to ${p.act}`,
-    `${p.name || (p.run || p.object || "").slice(0, 8)}: ${p.yes} of ${p.voters.length} say yes`]);
+  const acts = { rounds: "set the rounds", deadline: "set the deadline", mirrors: "name mirrors" };
+  const shown = open.slice(0, 3).map((p) => [`${p.by} proposes to ${acts[p.act] || p.act}`,
+    [p.name || (p.run || p.object || "").slice(0, 8), `${p.yes} of ${p.voters.length} say yes`].filter(Boolean).join(": ")]);
   return open.length > shown.length ? [...shown, ["more proposals", count(open.length - shown.length)]] : shown;
 }
 

@@ -255,7 +255,7 @@ void steward_advance_units(struct steward *s, struct outbox *out)
 {
     if (s->phase == PUBLIC_CUT) fetch_updates(s, agreed_units(s), s->round.agreed, out);
     if (!s->has_inputs) return;
-    train_own_unit(s, out);
+    if (!steward_only_ends(s)) train_own_unit(s, out);
     steward_advance_recheck(s, out);
     if (s->phase == PUBLIC_MANIFEST && public_manifest_steps(&s->next)) sum_updates(s, out);
     if (s->phase != PUBLIC_MANIFEST) start_replay(s, out);
