@@ -191,7 +191,8 @@ static void an_address_has_one_block(void **state)
     assert_false(address_block_of("", block) || address_block_of("example.org", block));
 }
 
-static size_t link_body(const char *mirrors, uint8_t body[PUBLIC_LINK_MAX], struct public_link *link, enum core_err *err)
+static size_t link_body(const char *mirrors, uint8_t body[PUBLIC_LINK_MAX], struct public_link *link,
+                        enum core_err *err)
 {
     const struct token_form form = {.prefix = "mycelpublic1", .noun = "link", .body_max = PUBLIC_LINK_MAX};
     char text[PUBLIC_LINK_TEXT_MAX], why[TOKEN_WHY_MAX];

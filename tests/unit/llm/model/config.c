@@ -77,7 +77,8 @@ static void a_wrong_model_file_is_explained(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct model_config config;
         char why[CONFIG_WHY_SIZE] = "";
-        assert_int_equal(config_parse(cases[i].text, strlen(cases[i].text), &config, (char[CONFIG_LINE_SIZE]){0}, why), CORE_ERR_USAGE);
+        assert_int_equal(config_parse(cases[i].text, strlen(cases[i].text), &config, (char[CONFIG_LINE_SIZE]){0}, why),
+                         CORE_ERR_USAGE);
         if (!strstr(why, cases[i].reason)) fail_msg("'%s' gave '%s'", cases[i].text, why);
     }
 }
@@ -286,7 +287,8 @@ static struct model_config parse(const char *text, char tokenizer[CONFIG_LINE_SI
 static void a_tokenizer_makes_a_llama_with_grouped_keys(void **state)
 {
     char tokenizer[CONFIG_LINE_SIZE];
-    struct model_config c = parse("kv_heads = 2\ntokenizer = my words.json # a note\nwidth = 192\nheads = 6", tokenizer);
+    struct model_config c =
+        parse("kv_heads = 2\ntokenizer = my words.json # a note\nwidth = 192\nheads = 6", tokenizer);
     assert_string_equal(tokenizer, "my words.json");
     assert_true(c.family == FAMILY_LLAMA && c.kv_heads == 2 && c.head_width == 32);
     c = parse("preset = baby\ntokenizer = hf:a/b", tokenizer);

@@ -162,8 +162,10 @@ static void vouches_and_mirrors_are_whole_and_plain(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_are_plain),        cmocka_unit_test(times_and_acts_have_limits),
-        cmocka_unit_test(values_are_whole),       cmocka_unit_test(members_that_stay_are_whole),
+        cmocka_unit_test(names_are_plain),
+        cmocka_unit_test(times_and_acts_have_limits),
+        cmocka_unit_test(values_are_whole),
+        cmocka_unit_test(members_that_stay_are_whole),
         cmocka_unit_test(a_mesh_has_one_council),
         cmocka_unit_test(rounds_and_deadlines_have_limits),
         cmocka_unit_test(vouches_and_mirrors_are_whole_and_plain),

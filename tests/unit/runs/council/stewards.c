@@ -302,8 +302,10 @@ static void motions_come_in_the_order_of_closing(void **state)
 
     assert_true(council_motion_after(job, &run, 0, UINT32_MAX, &m) && m.act == COUNCIL_REPLACE && m.serial == 6);
     assert_true(id_equal(&m.leaves, &keys[4].id) && id_equal(&m.joins, &keys[5].id));
-    assert_true(council_motion_after(job, &run, 6, UINT32_MAX, &m) && m.act == COUNCIL_HONEST && m.serial == 13 && m.value == 200);
-    assert_true(council_motion_after(job, &run, 13, UINT32_MAX, &m) && m.act == COUNCIL_BACK && m.serial == 15 && m.value == 3);
+    assert_true(council_motion_after(job, &run, 6, UINT32_MAX, &m) && m.act == COUNCIL_HONEST && m.serial == 13 &&
+                m.value == 200);
+    assert_true(council_motion_after(job, &run, 13, UINT32_MAX, &m) && m.act == COUNCIL_BACK && m.serial == 15 &&
+                m.value == 3);
     assert_true(council_motion_after(job, &run, 15, UINT32_MAX, &m) && m.act == COUNCIL_END && m.serial == 16);
     assert_false(council_motion_after(job, &run, 16, UINT32_MAX, &m));
 }

@@ -282,7 +282,8 @@ static struct public_motion vouches(const char *owners)
 {
     struct public_motion m = {.kind = PUBLIC_SET_VOUCHES, .serial = run.round + 1};
     for (uint8_t i = 0; owners[i]; i++)
-        if (owners[i] != '0') m.vouches.items[m.vouches.count++] = (struct public_vouch){{{i + 1u}}, (uint8_t)owners[i]};
+        if (owners[i] != '0')
+            m.vouches.items[m.vouches.count++] = (struct public_vouch){{{i + 1u}}, (uint8_t)owners[i]};
     return m;
 }
 
@@ -354,7 +355,7 @@ static void only_two_vouched_owners_confirm_beyond_the_honest_guests(void **stat
     static const struct {
         uint8_t guests[4];
         bool counts;
-    } rows[] = {{{1, 3}, true},  {{3, 4}, true},     {{1, 2, 4}, true},   {{3, 4, 5}, true},
+    } rows[] = {{{1, 3}, true},  {{3, 4}, true},     {{1, 2, 4}, true},  {{3, 4, 5}, true},
                 {{1, 2}, false}, {{3, 5, 6}, false}, {{1, 2, 5}, false}, {{5, 6}, false}};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct play p = {0};

@@ -156,7 +156,8 @@ static void a_decided_value_has_reports_of_its_runs_rules(void **state)
         reports = (struct public_reports){.count = 3, .items = {{.height = public_height(9, PUBLIC_CUT)}}};
         for (const struct core_key *key = keys; key < keys + PUBLIC_STEWARDS_LEAST; key++) {
             const uint32_t i = public_steward_index(&one.stewards, &key->id);
-            if (i < 3) reports.items[i].bytes = report_bytes((struct public_report){.rules = newer >> i & 1}, key, each[i]);
+            if (i < 3)
+                reports.items[i].bytes = report_bytes((struct public_report){.rules = newer >> i & 1}, key, each[i]);
         }
         public_reports_encode(&w, &reports);
         const struct slice value = {new, w.size};
