@@ -4,24 +4,33 @@
 
 It trains a tiny model on two peers of its own on the loopback, exports the record, compiles audit.c, and expects the same
 verdict from both programs. Then it flips single bits of the record. Every second time it also writes the record's checksums
-anew, as somebody would who wants to hide the change. Runs of other shapes and profiles must replay, too.
+anew, as somebody would who wants to hide the change. Runs of other shapes, profiles and optimizers must replay, too,
+and so must runs with a tokenizer, with shards, and from another run's parameters.
 """
 
 import argparse
+import contextlib
 import hashlib
 import itertools
 import json
 import os
 import random
 import re
+import string
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 MODEL = "layers = 1\nwidth = 16\nheads = 2\ninner = 24\ncontext = 16\nbatch = 2\ntied = yes\n"
-DEFAULT_PROFILE = "repro-int8"
+# The flags of a run, and the profile and optimizer that they give
+METHODS = (
+    ((), "repro-int8", "muon"),
+    (("--profile", "repro-fp32"), "repro-fp32", "adamw"),
+    (("--optimizer", "adamw"), "repro-int8", "adamw"),
+)
+TOKEN_MODEL = "layers = 1\nwidth = 16\nheads = 4\nkv_heads = 2\ninner = 24\ncontext = 100\nbatch = 3\n"
 # Models and their steps. The first has 1,150 rows a step, and no size is a multiple of a block. The second has windows
 # longer than a chunk; 8 bits hide a sum in another order, until some steps have made the difference grow.
 SHAPES = (
@@ -158,28 +167,91 @@ def make_record(mycel: Path, folder: Path) -> Path:
     return record
 
 
-def check_profiles(mycel: Path, audit: Path, folder: Path) -> None:
-    """A peer alone trains each shape in both profiles for models of bytes, and audit comes to the same bits."""
-    peer = mycel, "--home", folder / "cleo"
-    text, model = folder / "numbers", folder / "shape"
-    text.write_text(" ".join(map(str, range(3000))))
-    run(*peer, "init", "alone", "--name", "cleo", "--listen", "127.0.0.1:0")
-    try:
-        run(*peer, "up", "--detach", "--no-lan", "--rest", "never")
-        for number, ((shape, steps), profile) in enumerate(itertools.product(SHAPES, (DEFAULT_PROFILE, "repro-fp32"))):
-            name = f"shape{number}"
-            model.write_text(shape)
-            words = ["--rounds", "1", "--inner-steps", str(steps), "--name", name]
-            if profile != DEFAULT_PROFILE:
-                words += ["--profile", profile]
-            run(*peer, "train", "--data", text, "--model", model, *words, "-q")
-            if (chosen := json.loads(run(*peer, "record", "show", name, "--json"))["profile"]) != profile:
-                sys.exit(f"the run has the profile {chosen}, and not {profile}")
-            run(*peer, "record", "export", name, "-o", folder / name, "-q")
-            if "The same bits" not in (said := run(audit, folder / name)):
-                sys.exit(f"audit computed nothing again in {profile}:\n{said}")
-    finally:
-        subprocess.run([*peer, "down"], capture_output=True, timeout=60, check=False)
+class Alone:
+    """A peer without other members, whose runs audit computes again."""
+
+    def __init__(self, mycel: Path, audit: Path, folder: Path) -> None:
+        self.peer, self.audit, self.folder = (mycel, "--home", folder / "cleo"), audit, folder
+
+    @contextlib.contextmanager
+    def running(self) -> Iterator[None]:
+        run(*self.peer, "init", "alone", "--name", "cleo", "--listen", "127.0.0.1:0")
+        try:
+            run(*self.peer, "up", "--detach", "--no-lan", "--rest", "never")
+            yield
+        finally:
+            subprocess.run([*self.peer, "down"], capture_output=True, timeout=60, check=False)
+
+    def write(self, name: str, text: str) -> Path:
+        (self.folder / name).write_text(text, encoding="utf-8")
+        return self.folder / name
+
+    def replay(self, name: str, *flags: str | Path) -> tuple[dict, str]:
+        """Trains a round. Returns its plan, and what audit says."""
+        trained = run(*self.peer, "train", "--name", name, "--rounds", "1", *flags, "--json", "-q")
+        plan = next(json.loads(line)["plan"] for line in trained.splitlines() if '"plan"' in line)
+        run(*self.peer, "record", "export", name, "-o", self.folder / name, "-q")
+        if "The same bits" not in (said := run(self.audit, self.folder / name)):
+            sys.exit(f"audit computed nothing of {name} again:\n{said}")
+        return plan, said
+
+
+def check_methods(alone: Alone, text: Path) -> None:
+    """Audit comes to the same bits for each shape in both profiles, and with both optimizers."""
+    runs = [*itertools.product(SHAPES, METHODS[:2]), ((MODEL, 4), METHODS[2])]
+    for number, ((shape, steps), (flags, *expected)) in enumerate(runs):
+        model = alone.write("shape", shape)
+        plan, _ = alone.replay(f"shape{number}", "--data", text, "--model", model, "--inner-steps", str(steps), *flags)
+        if [plan["profile"], plan["optimizer"]] != expected:
+            sys.exit(f"{flags} gives {plan['profile']} and {plan['optimizer']}, and not {expected}")
+
+
+def make_tokenizer() -> str:
+    """A tokenizer.json with a token for each byte and for each pair of digits."""
+    printable = [*range(33, 127), *range(161, 173), *range(174, 256)]
+    letters = [chr(code) for code in (*printable, *range(256, 512 - len(printable)))]
+    pairs = [*itertools.product(string.digits, repeat=2)]
+    tokens = [*letters, *map("".join, pairs), "<|endoftext|>"]
+    model = {"type": "BPE", "vocab": dict(zip(tokens, itertools.count())), "merges": [*map(" ".join, pairs)]}
+    splitter = {"type": "ByteLevel", "add_prefix_space": False, "use_regex": True}
+    added = [{"id": len(tokens) - 1, "content": tokens[-1], "special": True}]
+    return json.dumps({"model": model, "pre_tokenizer": splitter, "decoder": splitter, "added_tokens": added})
+
+
+def check_tokens(alone: Alone, text: Path) -> None:
+    """A new model with a tokenizer replays. So does the run that continues it, which names its parent's parameters."""
+    tokenizer = alone.write("tokenizer.json", make_tokenizer())
+    model = alone.write("tokens.model", f"{TOKEN_MODEL}tokenizer = {tokenizer}\n")
+    _, said = alone.replay("tokens", "--data", text, "--model", model, "--inner-steps", "3")
+    parent, params = re.search(r"the run tokens \((\w+)\).*parameters have the hash (\w+)", said, re.DOTALL).groups()
+    _, said = alone.replay("further", "--from", "tokens", "--inner-steps", "2")
+    if f"parameters {params}. The record of the run {parent} should have them after round 1" not in said:
+        sys.exit(f"audit doesn't lead back to {parent}:\n{said}")
+
+
+def check_shards(alone: Alone) -> None:
+    """A run on eight different shards replays, but not once the record lacks one that its round has read."""
+    with (text := alone.folder / "corpus").open("wb") as corpus:
+        for seed in range(144):
+            corpus.write(random.Random(seed).randbytes(2**12).hex().encode() * 2**7)
+    model = alone.write("shards.model", MODEL)
+    _, said = alone.replay("shards", "--data", text, "--raw", "--model", model, "--inner-steps", "8")
+    if "a list of 8 shards" not in said:
+        sys.exit(f"audit doesn't name the shards:\n{said}")
+    record = alone.folder / "shards"
+    shard = max((record / "objects").iterdir(), key=lambda path: path.stat().st_size).name
+    lines = (record / "SHA256SUMS").read_text().splitlines(keepends=True)
+    (record / "SHA256SUMS").write_text("".join(line for line in lines if shard not in line))
+    if "lacks a shard" not in (said := run(alone.audit, record, expect=2)):
+        sys.exit(f"audit doesn't miss a shard:\n{said}")
+
+
+def check_runs_alone(alone: Alone) -> None:
+    text = alone.write("numbers", " ".join(map(str, range(3000))))
+    with alone.running():
+        check_methods(alone, text)
+        check_tokens(alone, text)
+        check_shards(alone)
 
 
 def write_sum(record: Path, file: Path) -> None:
@@ -234,16 +306,18 @@ def main() -> None:
     parser.add_argument("--record", type=Path, help="a record that exists; it is changed and restored")
     parser.add_argument("--flips", type=int, default=12)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--cc", default=os.environ.get("CC", "cc") + " -O2")
+    parser.add_argument("--cc", default=os.environ.get("CC", "cc"))
     options = parser.parse_args()
+    program, *flags = options.cc.split()
+    compiler = [program, "-O2", *flags]  # unoptimised replays take longer than optimising does
     with tempfile.TemporaryDirectory(prefix="mycel-audit-") as name:
         folder = Path(name)
         audit = folder / "audit"
-        run(*options.cc.split(), SOURCE, "-o", audit)
-        check_vectors(options.cc.split(), folder)
+        run(*compiler, SOURCE, "-o", audit)
+        check_vectors(compiler, folder)
         check_receipt(audit, folder)
         if not options.record:
-            check_profiles(options.mycel.resolve(), audit, folder)
+            check_runs_alone(Alone(options.mycel.resolve(), audit, folder))
         record = options.record or make_record(options.mycel.resolve(), folder)
         run(options.mycel, "record", "verify", record, "--replay")
         said = run(audit, record)

@@ -7,6 +7,7 @@ import base64
 import ctypes
 import ctypes.util
 import hashlib
+import itertools
 import random
 import shutil
 import struct
@@ -14,6 +15,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 NONE = 2**64 - 1
+FEATURES = ("vouched units", "warm-up", "check", "derived copies")  # of version 2
+LARGE_KINDS = ("siege", "crowd", "feud")
+PLAN = struct.Struct("<4IBIQ")  # the end of a manifest of version 2
 SODIUM = ctypes.CDLL(ctypes.util.find_library("sodium"))
 # The rules of audit.c as a library, with a writer of the manifests that they derive.
 RULES = """
@@ -51,7 +55,7 @@ size_t write_manifest(uint8_t *out)
     uint8_t zeros[32] = {0}, state[32] = {0};
     int has_step = m->counted && m->back == NONE;
     if (commons.r) state_root(state);
-    add_number(t, 1, 2), text_add(t, run.id, 32), add_number(t, commons.r, 8);
+    add_number(t, commons.version, 2), text_add(t, run.id, 32), add_number(t, commons.r, 8);
     text_add(t, commons.r ? m[-1].hash : zeros, 32);
     add_number(t, m->time, 8), add_number(t, m->stage, 1), add_number(t, m->ending, 1);
     add_number(t, commons.stewards.count, 1), text_add(t, commons.stewards.id, 32 * commons.stewards.count);
@@ -65,6 +69,11 @@ size_t write_manifest(uint8_t *out)
     text_add(t, has_step ? m[-1].hash : m->model, 32), text_add(t, m->model + 32, 32);
     add_number(t, run.exponents.left, 4), text_add(t, m->model + 64, run.exponents.left);
     add_number(t, 0, 8), text_add(t, state, 32);
+    if (commons.version == 2) {
+        add_number(t, m->rounds, 4), add_number(t, m->deadline, 4), add_number(t, m->ready, 4);
+        add_number(t, m->vouched, 4), add_number(t, m->is_vouched_only, 1), add_number(t, m->warm_up, 4);
+        add_number(t, m->unchecked, 8);
+    }
     check_public_manifest((struct bytes){memcpy(out, text.at, text.size), text.size});
     free(text.at);
     return text.size;
@@ -155,16 +164,21 @@ class History:
     """A run whose guests and stewards behave as the seed says. It trains the model of the stored record.
 
     Three large kinds reach the rules' limits: a feud has many claims on a unit, a siege many units, challenges and
-    verdicts, and a crowd more guests than the state holds.
+    verdicts, and a crowd more guests than the state holds. Version 1 has the rules of 2.0, and version 2 those of 2.1.
+    Two small kinds reach rare rules of 2.1: in a plot few vouched guests confirm units and are excluded later, and a
+    throng has enough honest guests for derived copies.
     """
 
-    def __init__(self, rules: ctypes.CDLL, stored: Path, seed: int, kind: str) -> None:
-        self.rules, self.chance, self.kind = rules, random.Random(seed), kind
+    def __init__(self, rules: ctypes.CDLL, stored: Path, seed: int, kind: str, version: int) -> None:
+        self.rules, self.chance, self.kind, self.version = rules, random.Random(seed), kind, version
+        self.is_large = kind in LARGE_KINDS
+        self.seen: set[str] = set()  # the features that its manifests have shown
         pick = self.chance.choice
         count = {"crowd": 4, "siege": 6}.get(kind) or pick((4, 4, 5, 6, 7))
         self.stewards = sorted((Key(f"steward-{n}") for n in range(count)), key=lambda key: key.id)
         self.quorum, self.signer = 1 + 2 * count // 3, self.stewards[0]
-        guests = {"crowd": 30000, "siege": 700, "feud": 200}.get(kind) or pick((5, 12, 40, 100))
+        guests = {"crowd": 30000, "siege": 700, "feud": 200, "plot": 8, "throng": 60}.get(kind)
+        guests = guests or pick((5, 12, 40, 100))
         self.guests = [Key(f"guest-{n}") for n in range(guests)]
         blocks = guests // (1 if kind else pick((1, 1, 2, 6))) + 1
         for guest in self.guests:
@@ -172,14 +186,17 @@ class History:
         self.cheats, self.late = pick((0, 0.01, 0.05, 0.3)), pick((0.03, 0.2, 0.5))
         self.conspiracies, self.replays, self.motions = pick((0, 0.1, 0.8)), pick((0, 1, 4, 30)), pick((0, 0.1, 0.4))
         self.first_unit, rounds = 0.3, pick((8, 25, 25, 70 if guests < 40 else 25))
-        if kind:
+        if kind in {"plot", "throng"}:
+            self.cheats, rounds = (0.1, 25) if kind == "plot" else (0, 5)
+            self.conspiracies, self.late, self.replays, self.motions = 0, 0.03, 1, 0
+        if self.is_large:
             self.cheats, self.conspiracies, self.replays, self.motions = 0.001, 0.9, 0, 0
             self.first_unit, self.late, rounds = (0.9, 0.03, 6) if kind == "crowd" else (0.4, 0.25, 22)
         self.time, self.withheld = 1000, []
         self.entries, self.certificates, self.objects, self.replacements = [], [], {}, []
         self.begin(stored)
         for number in range(rounds):
-            if kind and number == 17:
+            if self.is_large and number == 17:
                 self.replays = 45
             self.play(number)
 
@@ -202,8 +219,13 @@ class History:
             self.chance.choice((1, 2, 3, 8, 40)),
         )
         rounds = self.chance.choice((6, 20, 100, 100))
-        if self.kind:
+        if self.is_large:
             honest, copies, rounds = 6 if self.kind == "feud" else 200, 2, 100
+        elif self.kind:
+            honest, copies, rounds = (0, 0, 100) if self.kind == "plot" else (200, 0, 6)
+        if self.version == 2:
+            fields[9] = blake(b"key object")
+            copies = 0 if self.happens(0.4) and not self.kind else copies
         training = self.signer.describe(fields[1], fields_of(fields[1]) | {9: u64(rounds)})
         description = self.signer.describe(
             sample, fields | {1: training, 2: self.mesh, 3: self.roster(), 4: u64(honest), 5: u64(copies)}
@@ -212,7 +234,9 @@ class History:
         self.log = f"mycel/{self.run.hex()}"
         self.rules.begin(description, len(description), self.log.encode(), self.mesh, self.roster())
         self.entries, self.certificates = [description], [b""]
-        self.fuzzer_seed = b"\x80" + self.run + sliced(training) + self.roster() + u8(copies - 1) + u8(honest)
+        self.fuzzer_seed = b"\x80" + self.run + sliced(training) + self.roster()
+        self.fuzzer_seed += bytes([self.version - 1, copies, honest])
+        self.copies = copies
         self.decide_manifest()
 
     def decide(self, value: bytes) -> None:
@@ -229,6 +253,11 @@ class History:
         self.voters = self.stewards
         self.serial, self.units, wrong = struct.unpack_from("<Q16xBQ", manifest, 84 + len(self.roster()))
         self.holds_wrong_work = wrong != NONE
+        if self.version == 2:
+            *_, vouched_only, warm_up, unchecked = PLAN.unpack(manifest[-PLAN.size :])
+            self.holds_wrong_work |= unchecked > 0
+            derived = not self.copies and not vouched_only and self.units > 1
+            self.seen.update(itertools.compress(FEATURES, (vouched_only, warm_up > 1, unchecked, derived)))
         if self.roster() not in manifest:
             leaves = next(key for key in self.stewards if key.id not in manifest[84 : 84 + len(self.roster())])
             body = b"\1" + struct.pack("<I", len(self.replacements) + 1) + leaves.id + sliced(self.newcomer.card())
@@ -271,8 +300,15 @@ class History:
             [one[key] for key in sorted(one)] for one in openings
         ]
 
+    def vouches(self) -> bytes:
+        """Most of the first guests, of which some share an owner or have none."""
+        most, owners = (8, 50) if self.kind == "plot" else self.chance.choice(((3, 50), (20, 3), (64, 3), (64, 50)))
+        guests = sorted(guest.id for guest in self.guests[:most] if self.happens(0.9))
+        return u8(len(guests)) + b"".join(guest + u64(self.chance.randrange(owners)) for guest in guests)
+
     def motion(self, number: int) -> bytes:
-        kind = self.chance.choice((1, 1, 1, 2, 2, 2, 4, 4, self.chance.choice((1, 3))))
+        newer = (5, 6, 7, 7, 7) if self.version == 2 else ()
+        kind = self.chance.choice((1, 1, 1, 2, 2, 2, 4, 4, self.chance.choice((1, 3)), *newer))
         leaves, joins = (
             self.chance.choice(self.stewards + self.guests[:1]),
             self.chance.choice([self.newcomer] * 4 + self.stewards[:1]),
@@ -282,14 +318,19 @@ class History:
             2: u64(max(0, number + self.chance.randint(-6, 1))),
             3: b"",
             4: leaves.id + joins.id,
+            5: u64(self.chance.choice((1, number + 3, 100, 2**24))),
+            6: u64(self.chance.choice((100, 5000, 86_400_000))),
+            7: self.vouches(),
         }
         return u8(kind) + u64(self.serial + self.chance.choice((0, 1, 1, 3)) or 1) + details[kind]
 
     def cuts(self, number: int) -> list[bytes]:
-        """The last four fields of each reporter's report."""
+        """The fields of each reporter's report from `held` on."""
         self.time += 86_400_000 // 2 if self.happens(0.15) else 1000
         self.newcomer = Key(f"newcomer-{number}")
         motions = [self.motion(number) if self.happens(self.motions) else b"\0" for _ in range(2)]
+        if self.version == 2 and number == 0 and self.happens({"plot": 1, "throng": 0}.get(self.kind, 0.5)):
+            motions = [b"\7" + u64(1) + self.vouches()]
         replays = {(number, 0)}
         for _ in range(self.replays):
             past, units = max(0, number - self.chance.randrange(-1, 8)), self.chance.choice((3, 12))
@@ -307,10 +348,13 @@ class History:
                 del verdicts[self.chance.randrange(len(verdicts) - 1)]
             held = u64(sum(self.happens(0.8) << unit for unit in range(64)))
             time = u64(self.time + self.chance.randrange(-900, 3000))
-            cuts.append(
-                held + time + self.chance.choice(motions + motions[:1]) + u8(len(verdicts)) + b"".join(verdicts)
-            )
+            motion = self.chance.choice(motions + motions[:1])
+            cuts.append(held + time + motion + u8(len(verdicts)) + b"".join(verdicts) + self.waiting())
         return cuts
+
+    def waiting(self) -> bytes:
+        count = self.chance.choice((0, 1, 2, 13, 13 if self.kind else 300))
+        return struct.pack("<I", count) if self.version == 2 else b""
 
     def store(self, content: bytes) -> bytes:
         chunks = [blake(b"\0", content[at : at + 2**20]) for at in range(0, len(content), 2**20)]
@@ -322,7 +366,7 @@ class History:
     def report(self, phase: int, bodies: list[bytes]) -> list[bytes]:
         reporters = sorted(self.chance.sample(self.stewards, self.quorum), key=lambda key: key.id)
         texts = [
-            b"\1" + self.run + key.id + u64(len(self.entries)) + body
+            u8(self.version) + self.run + key.id + u64(len(self.entries)) + body
             for key, body in zip(reporters, bodies, strict=True)
         ]
         reports = [text + key.sign("report v1", text) for key, text in zip(reporters, texts, strict=True)]
@@ -333,18 +377,19 @@ class History:
         played = b""
         for phase, items in enumerate(self.guests_work(number), 1):
             lists = [bytes([1, phase]) + struct.pack("<I", len(one)) + b"".join(one) for one in items]
-            self.report(phase, [self.store(one) + bytes(18) for one in lists])
+            self.report(phase, [self.store(one) + bytes(18) + self.waiting() for one in lists])
             played += sliced(*lists)
         played += sliced(*self.report(3, [bytes(32) + cut for cut in self.cuts(number)]))
         self.rules.play(played, len(played), blake(self.entries[-3]))
         self.decide_manifest()
-        if len(self.fuzzer_seed) + len(played) < 50_000 and not self.kind:
+        if len(self.fuzzer_seed) + len(played) < 50_000 and not self.is_large:
             self.fuzzer_seed += played + sliced(b"")
 
     def change_manifest(self) -> None:
-        """The stewards sign another last manifest. The rules fix each of its bytes before the step, and the state."""
+        """The stewards sign another last manifest. The rules fix its bytes before the step and from the state on."""
         manifest = bytearray(self.entries.pop())
-        manifest[self.chance.choice([*range(2, 84 + len(self.roster()) + 58), *range(-32, 0)])] ^= 1
+        end = 32 + (PLAN.size if self.version == 2 else 0)
+        manifest[self.chance.choice([*range(2, 84 + len(self.roster()) + 58), *range(-end, 0)])] ^= 1
         self.certificates.pop()
         self.stewards = self.voters
         self.decide(bytes(manifest))

@@ -2,15 +2,18 @@
 
     python3 tests/audit_public.py --mycel zig-out/bin/mycel [--histories 20] [--seed 1] [--large] [--cc 'clang -O2']
 
-It checks two stored records: a real run with a dispute, and one that goes back, which it also changes. Then it invents
-histories, in which guests cheat and are late and stewards disagree. The rules in audit.c make their manifests, and
-mycel has to accept these: two programs that share no line come to the same bytes. Both have to refuse a manifest that
-the stewards changed together. At last the histories seed the fuzzer llm/audit/fuzz.c, which needs clang.
+It checks two stored records of 2.0: a real run with a dispute, and one that goes back, which it also changes. A third
+is a followed record of 2.1, with Muon, vouched guests of which one cheats, and votes on the rounds and the deadline.
+Then it invents histories under both releases' rules, in which guests cheat and are late and stewards disagree. The
+rules in audit.c make their manifests, and mycel has to accept these: two programs that share no line come to the same
+bytes. Both have to refuse a manifest that the stewards changed together. At last the histories seed the fuzzer
+llm/audit/fuzz.c, which needs clang.
 """
 
 import argparse
 import ctypes
 import hashlib
+import itertools
 import json
 import os
 import random
@@ -24,13 +27,14 @@ from collections.abc import Callable
 from pathlib import Path
 
 from audit import SOURCE, flip, run
-from audit_history import RULES, History, write_sums
+from audit_history import FEATURES, LARGE_KINDS, RULES, History, write_sums
 
 FIXTURES = SOURCE.parents[2] / "tests" / "fixtures"
+PLANS = (("", 1), ("", 2), ("plot", 2), ("", 1), ("", 2), ("throng", 2))  # kinds of histories, and their versions
 
 
-def unpack(name: str, folder: Path) -> Path:
-    with tarfile.open(FIXTURES / f"{name}-2.0.tar.xz") as tar:
+def unpack(name: str, folder: Path, release: str = "2.0") -> Path:
+    with tarfile.open(FIXTURES / f"{name}-{release}.tar.xz") as tar:
         tar.extractall(folder / name, filter="data")
     return folder / name / "record"
 
@@ -76,6 +80,22 @@ def check_stored(both: Checkers, stored: Path) -> None:
             sys.exit(f"audit on {past}:\n{said}")
     for part in "0", "999", "1/63", "1/64", "1/":
         run(both.audit, stored, part, expect=2)
+
+
+def check_followed(both: Checkers, record: Path) -> None:
+    """The record of 2.1 replays before and after its votes. Both refuse it with another object as its outer state."""
+    run(both.mycel, "record", "verify", record, "all", "--replay")
+    history = json.loads(run(both.mycel, "record", "show", record, "--json"))["history"]
+    shared = [past for past in history if len(past["counted"]) > 1]
+    for past in shared[0], shared[-1]:
+        said = run(both.audit, record, str(past["round"]))
+        if said.count("The same bits") != len(past["counted"]) or "step is the sum" not in said:
+            sys.exit(f"audit on {past}:\n{said}")
+    both.compare_credit(record, said)
+    for end in "", ".index":
+        shutil.copy(record / f"latest{end}", record / f"outer{end}")
+    write_sums(record)
+    both.refuse(record, "outer")
 
 
 def check_changed(both: Checkers, stored: Path, record: Path) -> None:
@@ -161,6 +181,7 @@ def main() -> None:
         stored = unpack("public_record_back", folder)
         check_stored(both, unpack("public_record", folder))
         check_stored(both, stored)
+        check_followed(both, unpack("public_record", folder / "followed", "2.1"))
         check_changed(both, stored, record)
         chance = random.Random(options.seed)
         for count in range(options.flips):
@@ -180,13 +201,17 @@ def main() -> None:
         )
         rules = ctypes.CDLL(str(folder / "rules.so"))
         seeds.mkdir(exist_ok=True)
-        for seed, kind in enumerate(
-            [""] * options.histories + ["siege", "crowd", "feud"] * options.large, options.seed
-        ):
-            print(f"history {seed} {kind}", flush=True)
-            history = History(rules, stored, seed, kind)
+        plans = [*itertools.islice(itertools.cycle(PLANS), options.histories)]
+        plans += [*zip(LARGE_KINDS, (2, 2, 1), strict=True)] * options.large
+        unseen = set(FEATURES)
+        for seed, (kind, version) in enumerate(plans, options.seed):
+            print(f"history {seed} of version {version} {kind}", flush=True)
+            history = History(rules, stored, seed, kind, version)
+            unseen -= history.seen
             (seeds / f"public-{seed}").write_bytes(history.fuzzer_seed)
             check_history(both, history, record)
+        if unseen and options.histories >= 2 * len(PLANS):
+            sys.exit(f"no history has shown {sorted(unseen)}; take more of them, or another seed")
         if options.fuzz:
             sanitizers = "-fsanitize=fuzzer,address,undefined", "-fno-sanitize-recover"
             run("clang", "-w", *sanitizers, SOURCE.with_name("fuzz.c"), "-o", folder / "fuzz")

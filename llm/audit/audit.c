@@ -887,10 +887,10 @@ static int is_sums_file(const char *name)
 
 static int is_other_file(const char *name)
 {
-    static const char *const names[2][10] = {
+    static const char *const names[2][12] = {
         {"checkpoint", "checkpoint.vkey", "charter", "members", "certificates", "council"},
         {"checkpoint", "checkpoint.vkey", "charter", "members", "replacements", "latest", "latest.index", "model.gguf",
-         "index.html"},
+         "index.html", "outer", "outer.index"},
     };
     for (const char *const *known = names[is_public]; *known; known++)
         if (!strcmp(name, *known)) return 1;
@@ -1411,6 +1411,14 @@ static struct {
     uint64_t step_rows;             /* of a user's script, whose work is only signed; 0: mycel's own trainer */
     uint64_t updates;               /* 1: updates may be sparse, and audits cover the bytes that a trainer sends */
     uint64_t tags;                  /* a bit for each field that it has */
+    uint64_t blank;                 /* 1: the base model's file has a tokenizer, and no weights */
+    float muon_factor, muon_beta;   /* Muon trains the layers' matrices, at so many times the rate; 0: AdamW does */
+    /* The text is a list of `count` data shards. A round reads `width` of them, and moves on by stride / 2^16. */
+    struct {
+        uint64_t count, width, stride, bytes;
+    } shards;
+    uint8_t parent[32]; /* the run that has made the first parameters, .. */
+    uint64_t parent_round; /* .. and its round */
     int has_base, private_data;
     struct bytes model, settings, members, exponents, name, claims, deadline; /* of `text` */
     uint8_t text[65535];
@@ -1454,6 +1462,21 @@ static void read_script(struct bytes from)
     run.model = from; /* begins with the model's name */
 }
 
+enum { SHARD_LIMIT = 32 << 20 };
+
+static void read_shards_field(struct bytes *field)
+{
+    static const uint64_t excluded_tags = 1 << 20 | 1 << 24 | 1 << 27 | (uint64_t)3 << 30;
+    run.shards.count = take_number(field, 4);
+    run.shards.width = take_number(field, 4);
+    run.shards.stride = take_number(field, 4);
+    run.shards.bytes = take_number(field, 8);
+    if (run.shards.count > 1 << 20 || run.shards.bytes > run.shards.count * SHARD_LIMIT) wrong("its data is too large");
+    if (run.shards.width > 64 || run.shards.width > run.shards.count) wrong("its rounds read too many shards");
+    if (!run.shards.stride || run.shards.stride > run.shards.width << 16) wrong("its stride is out of range");
+    if (run.tags & excluded_tags) wrong("it has a field that a run with shards can't have");
+}
+
 /* Reads the fields, and returns how many bytes of `run.text` are signed. */
 static size_t read_training(struct bytes entry)
 {
@@ -1488,6 +1511,10 @@ static size_t read_training(struct bytes entry)
         case 14: run.members = field; continue;
         case 15: run.exponents = field; continue;
         case 16: run.time = take_number(&field, 8); break;
+        case 17:
+            take_hash(&field, run.parent);
+            run.parent_round = take_number(&field, 8) & INT64_MAX;
+            break;
         case 18: run.ramp = take_number(&field, 8); break;
         case 19: take_hash(&field, run.base), run.has_base = 1; break;
         case 20: run.private_data = 1; continue;
@@ -1532,10 +1559,21 @@ static size_t read_training(struct bytes entry)
             run.first_audits = take_number(&field, 8);
             if (run.first_audits != 1 || !run.by_voters) unable("its audits follow unknown rules");
             break;
+        case 37:
+            run.muon_factor = take_float(&field);
+            run.muon_beta = take_float(&field);
+            if (run.muon_factor <= 0 || run.muon_factor > 1000 || run.muon_beta <= 0 || run.muon_beta >= 1)
+                wrong("its settings of Muon are out of range");
+            break;
+        case 38:
+            run.blank = take_number(&field, 8);
+            if (run.blank != 1) unable("its base model follows unknown rules");
+            if (!run.has_base) wrong("its blank model is missing");
+            break;
+        case 39: read_shards_field(&field); break;
         case 10: run.deadline = field; continue;
         case 11:
         case 12:
-        case 17:
         case 21: continue;
         case 0x8001: run.name = field; continue;
         case 0x8003: run.claims = field; continue;
@@ -1772,6 +1810,8 @@ static struct {
     struct bytes outer; /* the outer step's, which isn't a trainer's work */
 } settings;
 
+static const char INT8_RULES[] = "80da0562cf76646c19ec16404ceca4a785b32119a7677e65c45d1dafe1b02576";
+
 static int take_count(struct bytes *from, uint64_t most)
 {
     uint64_t count = take_number(from, 4);
@@ -1832,6 +1872,9 @@ static void read_model(void)
     settings.outer = from;
     take(&from, 4 + 4 + 4);
     take_end(&from);
+    if (model.rank && (run.blank || run.muon_factor > 0)) wrong("it has an adapter, and is blank or trained by Muon");
+    if (run.muon_factor > 0 && (settings.keeps_state || strcmp(hex(run.rules, 32), INT8_RULES)))
+        wrong("Muon needs the profile repro-int8, and trainers without a state");
 }
 
 /* ---- 8  Audits ------------------------------------------------------------------------------------------------------
@@ -3382,7 +3425,7 @@ static void multiply_rounded(float *out, size_t out_row, int rows, int columns, 
 
 /* ---- 11  The model --------------------------------------------------------------------------------------------------
  *
- * The parameters are one long list of numbers, cut into tensors. A model of bytes is trained whole. Of a larger one,
+ * The parameters are one long list of numbers, cut into tensors. A new model is trained whole. Of an existing one,
  * whose weights lie in a file and stay as they are, an adapter is trained: beside a matrix W two thin ones, A and B, so
  * that it computes W x + B (A x) times a factor.
  */
@@ -3390,6 +3433,7 @@ static void multiply_rounded(float *out, size_t out_row, int rows, int columns, 
 struct tensor {
     size_t at; /* in the parameters */
     int rows, columns;
+    int by_muon;
 };
 
 static struct {
@@ -3402,7 +3446,7 @@ static struct {
 static size_t add_tensor(int rows, int columns)
 {
     if ((size_t)trained.tensors >= run.exponents.left) wrong("it has fewer tensors than its model");
-    struct tensor tensor = {trained.size, rows, columns};
+    struct tensor tensor = {trained.size, rows, columns, 0};
     uint64_t end = trained.size + ((uint64_t)rows * (uint64_t)columns + 63) / 64 * 64;
     if (end > run.elements) wrong("it has fewer parameters than its model");
     trained.tensor[trained.tensors++] = tensor;
@@ -3709,6 +3753,13 @@ static struct matrix trained_matrix(int out, int in)
     return matrix;
 }
 
+static struct matrix layer_matrix(int out, int in)
+{
+    struct matrix matrix = trained_matrix(out, in);
+    trained.tensor[trained.tensors - 1].by_muon = run.muon_factor > 0;
+    return matrix;
+}
+
 static struct norm trained_norm(void)
 {
     size_t at = add_tensor(1, model.width);
@@ -3781,11 +3832,11 @@ static void build_model(struct bytes base, uint64_t stored)
         }
         layer->attention.count = layer->attention_out.count = layer->feed.count = layer->feed_out.count = 1;
         layer->attention_norm = trained_norm();
-        layer->attention.matrix[0] = trained_matrix(queries + 2 * keys, width);
-        layer->attention_out.matrix[0] = trained_matrix(width, queries);
+        layer->attention.matrix[0] = layer_matrix(queries + 2 * keys, width);
+        layer->attention_out.matrix[0] = layer_matrix(width, queries);
         layer->feed_norm = trained_norm();
-        layer->feed.matrix[0] = trained_matrix(2 * inner, width);
-        layer->feed_out.matrix[0] = trained_matrix(width, inner);
+        layer->feed.matrix[0] = layer_matrix(2 * inner, width);
+        layer->feed_out.matrix[0] = layer_matrix(width, inner);
     }
     if (!frozen) {
         final_norm = trained_norm();
@@ -4535,12 +4586,13 @@ static double read_windows(int count)
     return find_gradients(0);
 }
 
-/* Each epoch has the passages in another order: a Feistel network, repeated until its result is a passage's number. */
-static uint64_t window_at(uint64_t position)
+/* Each epoch has the `count` passages or shards in another order: a Feistel network, repeated until its result is the
+ * number of one. */
+static uint64_t shuffled(uint64_t position, uint64_t count)
 {
-    uint64_t epoch = position / run.epoch_windows, number = position % run.epoch_windows;
+    uint64_t epoch = position / count, number = position % count;
     int bits = 1;
-    while ((uint64_t)1 << 2 * bits < run.epoch_windows) bits++;
+    while ((uint64_t)1 << 2 * bits < count) bits++;
     uint64_t mask = ((uint64_t)1 << bits) - 1;
     do {
         for (uint64_t k = 0; k < 4; k++) {
@@ -4548,7 +4600,7 @@ static uint64_t window_at(uint64_t position)
             philox(run.seed, number & mask, ((uint64_t)6 << 56) + (epoch << 8) + k, w);
             number = (number & mask) << bits | (number >> bits ^ (w[0] & mask));
         }
-    } while (number >= run.epoch_windows);
+    } while (number >= count);
     return number;
 }
 
@@ -4564,7 +4616,7 @@ static int dealt_windows(int step, int slot)
     add_positions(&positions, &part.from.unread, first, end < deal.begin[i + 1] ? end : deal.begin[i + 1]);
     for (int r = 0; r < positions.count; r++)
         for (uint64_t position = positions.from[r]; position < positions.end[r]; position++) {
-            uint64_t begin = window_at(position) * (context + (uint64_t)data.packed);
+            uint64_t begin = shuffled(position, run.epoch_windows) * (context + (uint64_t)data.packed);
             data.begin[count++] = begin < last ? begin : last;
         }
     return count;
@@ -4642,42 +4694,98 @@ static float learning_rate(struct steps round, int step)
     return rate;
 }
 
-/* The sum of squares of all gradients: of each 4096, then of these sums, until one is left. */
-static float gradient_norm(void)
+/* The sum of squares of each 4096 numbers, then the sums of each 4096 of these, until one is left */
+static float sum_of_squares(const float *x, size_t size)
 {
     size_t count = 0;
-    float *sums = allocate((trained.size / 4096 + 1) * sizeof *sums);
-    for (size_t i = 0; i < trained.size; i += 4096) {
-        int size = trained.size - i < 4096 ? (int)(trained.size - i) : 4096;
-        sums[count++] = row_sum(trained.gradient + i, trained.gradient + i, size);
-    }
+    float *sums = allocate((size / 4096 + 1) * sizeof *sums);
+    for (size_t i = 0; i < size; i += 4096)
+        sums[count++] = row_sum(x + i, x + i, size - i < 4096 ? (int)(size - i) : 4096);
     while (count > 1) {
         size_t next = 0;
         for (size_t i = 0; i < count; i += 4096)
             sums[next++] = row_sum(sums + i, 0, count - i < 4096 ? (int)(count - i) : 4096);
         count = next;
     }
-    float norm = root(sums[0]);
+    float sum = sums[0];
     free(sums);
-    return norm;
+    return sum;
+}
+
+static double power_of(double square, uint64_t exponent)
+{
+    double power = 1;
+    for (; exponent; exponent /= 2, square = square * square)
+        if (exponent & 1) power = power * square;
+    return power;
 }
 
 static float rest_of_power(float beta, int exponent)
 {
-    double power = 1, square = (double)beta;
-    for (; exponent; exponent /= 2, square = square * square)
-        if (exponent & 1) power = power * square;
-    return (float)(1 / (1 - power));
+    return (float)(1 / (1 - power_of((double)beta, (uint64_t)exponent)));
+}
+
+static void scale_into(float *out, const float *x, size_t size, float factor)
+{
+    for (size_t i = 0; i < size; i++) out[i] = x[i] * factor;
+}
+
+/* Five rounds of Newton and Schulz bring all singular values of x near 1. A is the smaller of x x^T and x^T x. */
+static void level_matrix(float *x, int rows, int columns)
+{
+    int side = rows <= columns ? rows : columns, length = rows + columns - side;
+    size_t size = (size_t)rows * (size_t)columns, square = (size_t)side * (size_t)side;
+    float *old = allocate((size + 2 * square) * sizeof *old), *a = old + size, *b = a + square;
+    struct view x_rows = {old, (size_t)columns, 1}, x_columns = {old, 1, (size_t)columns};
+    struct view a_rows = {a, (size_t)side, 1}, a_columns = {a, 1, (size_t)side};
+    struct view b_rows = {b, (size_t)side, 1}, b_columns = {b, 1, (size_t)side};
+    struct view lines = rows <= columns ? x_rows : x_columns;
+    for (int i = 0; i < 5; i++) {
+        memcpy(old, x, size * sizeof *x);
+        multiply_rounded(a, (size_t)side, side, side, lines, lines, length, 0);
+        scale_into(b, a, square, -3.35f);
+        multiply_rounded(b, (size_t)side, side, side, a_rows, a_columns, side, 1);
+        scale_into(x, old, size, 3.4445f);
+        if (rows <= columns)
+            multiply_rounded(x, (size_t)columns, rows, columns, b_rows, x_columns, side, 1);
+        else
+            multiply_rounded(x, (size_t)columns, rows, columns, x_rows, b_columns, side, 1);
+    }
+    free(old);
+}
+
+/* Muon: a matrix goes against its momentum, equally far in each of its directions. The gradient is used up. */
+static void take_muon_step(const struct tensor *tensor, float rate, float shrink)
+{
+    size_t size = (size_t)tensor->rows * (size_t)tensor->columns;
+    float *x = trained.gradient + tensor->at, *mean = trained.mean + tensor->at, *weight = trained.now + tensor->at;
+    for (size_t j = 0; j < size; j++) {
+        mean[j] = fuse(shrink, x[j], mean[j] * run.muon_beta);
+        x[j] = fuse(run.muon_beta / shrink, mean[j], x[j]);
+    }
+    float squares = sum_of_squares(x, size);
+    if (squares - squares != 0) unable("its gradients became infinite");
+    scale_into(weight, weight, size, 1 - rate * settings.decay);
+    if (squares < 0x1p-100f) return;
+    scale_into(x, x, size, 1.194f / root(squares));
+    level_matrix(x, tensor->rows, tensor->columns);
+    float gain = 0.1675f * root((float)(tensor->rows > tensor->columns ? tensor->rows : tensor->columns));
+    for (size_t j = 0; j < size; j++) weight[j] = fuse(-(rate * gain), x[j], weight[j]);
 }
 
 /* AdamW: each parameter goes against its mean gradient, by steps of about one size. Returns the gradient's norm. */
 static float take_step(float rate, int step)
 {
-    float norm = gradient_norm(), shrink = settings.clip > 0 && norm > settings.clip ? settings.clip / norm : 1;
+    float norm = root(sum_of_squares(trained.gradient, trained.size));
+    float shrink = settings.clip > 0 && norm > settings.clip ? settings.clip / norm : 1;
     float mean_part = rest_of_power(settings.beta1, step + 1), square_part = rest_of_power(settings.beta2, step + 1);
     if (norm - norm != 0) unable("its gradients became infinite");
     for (int i = 0; i < trained.tensors; i++) {
         const struct tensor *tensor = trained.tensor + i;
+        if (tensor->by_muon) {
+            take_muon_step(tensor, rate * run.muon_factor, shrink);
+            continue;
+        }
         float keep = tensor->rows > 1 ? 1 - rate * settings.decay : 1;
         for (size_t j = tensor->at; j < tensor->at + (size_t)tensor->rows * (size_t)tensor->columns; j++) {
             float g = trained.gradient[j] * shrink;
@@ -4876,10 +4984,61 @@ static void load_parameters(void)
     memcpy(trained.before, trained.now, trained.size * sizeof *trained.now);
 }
 
-static void load_text(int windows)
+/* The roots of the data's shards, 32 bytes each; 0 if the record has no such list */
+static const uint8_t *shard_roots;
+
+/* Reads that list, which names further objects. */
+static void read_shard_list(void)
+{
+    char path[80];
+    if (!run.shards.count || !find_object(run.dataset)) return;
+    snprintf(path, sizeof path, "objects/%s", hex(run.dataset, 32));
+    check_object(path, path + 8);
+    struct bytes list = read_part(run.dataset, 0);
+    at("the list of the data's shards");
+    if (memcmp(take(&list, 16), "mycel shards v1", 16) || take_number(&list, 8) != run.shards.bytes)
+        wrong("it doesn't begin as the description says");
+    shard_roots = take(&list, 32 * (size_t)run.shards.count);
+    take_end(&list);
+    for (uint64_t i = 0; i < run.shards.count; i++) name_object(shard_roots + 32 * i);
+}
+
+/* The root of shard number `i` of those that a round reads */
+static const uint8_t *round_shard(uint64_t round, uint64_t i)
+{
+    return shard_roots + 32 * shuffled(((round * run.shards.stride >> 16) + i) & 0xffffffff, run.shards.count);
+}
+
+/* A round's text is its shards, one after the other. */
+static struct bytes join_shards(uint64_t round)
+{
+    uint8_t *text = 0;
+    size_t joined = 0;
+    for (uint64_t i = 0; i < run.shards.width; i++) {
+        const uint8_t *hash = round_shard(round, i);
+        at("round %llu", (unsigned long long)round + 1);
+        if (!find_object(hash)) unable("the record lacks a shard of its text");
+        uint64_t size = object_size(hash);
+        at("objects/%s", hex(hash, 32));
+        if (size > SHARD_LIMIT || size % 4) wrong("it has %llu bytes, which no shard has", (unsigned long long)size);
+        struct bytes shard = read_part(hash, 0);
+        if (shard.left != size) wrong("it is a shard of several parts");
+        text = realloc(text, joined + shard.left + 1);
+        if (!text) unable("out of memory for it");
+        memcpy(text + joined, shard.at, shard.left);
+        joined += shard.left;
+        free((void *)shard.at);
+    }
+    return (struct bytes){text, joined};
+}
+
+/* Loads the text of a round. Without shards, all rounds have the same. */
+static void load_text(uint64_t round, int windows)
 {
     uint64_t context = (uint64_t)model.context, rows = (uint64_t)windows * context;
-    data.bytes = read_part(run.dataset, 0);
+    if (data.bytes.at && !run.shards.count) return;
+    free((void *)data.bytes.at);
+    data.bytes = run.shards.count ? join_shards(round) : read_part(run.dataset, 0);
     data.size = data.bytes.left / (model.version == 1 ? 1 : 4);
     if (data.size < context + 1) wrong("the text is shorter than a passage");
     for (uint64_t i = 1; i < data.size && run.learned; i++) data.learned += !(text_token(i) & ONLY_READ);
@@ -4963,12 +5122,11 @@ static void check_replayable(const char *name)
 {
     static const char repro[] = "393f0996bb2ee6516652b759ec32493a4a67f50be1643d9abf70f2c58361a0d1";
     static const char lesson[] = "2ec03f4e98a83b42b9926229b9ae3e269ec8f4076fd3b06d5192a4b251653ccd";
-    static const char int8[] = "80da0562cf76646c19ec16404ceca4a785b32119a7677e65c45d1dafe1b02576";
     if (!strcmp(hex(run.rules, 32), repro))
         profile = REPRO_FP32;
     else if (!strcmp(hex(run.rules, 32), lesson))
         profile = LESSON_Q8;
-    else if (!strcmp(hex(run.rules, 32), int8))
+    else if (!strcmp(hex(run.rules, 32), INT8_RULES))
         profile = REPRO_INT8;
     else
         unable("the run's arithmetic has other rules");
@@ -4998,9 +5156,9 @@ static void replay(void)
     at("the run's description");
     build_model(base, stored);
     start_work(windows);
-    load_text(windows);
     for (int i = 0; i <= earlier_count; i++) {
         part = earlier[i];
+        load_text(part.from.round, windows);
         replay_part();
     }
 }
@@ -5307,6 +5465,16 @@ static void tell_claims(void)
            witness_count ? "" : ", or sign another history later");
 }
 
+static void tell_origin(void)
+{
+    if (run.shards.count)
+        printf("  That text is a list of %s with %s.\n", plural(run.shards.count, "shard"),
+               plural(run.shards.bytes, "byte"));
+    if (run.tags >> 17 & 1)
+        printf("  It begins with the parameters %s. The record of the run %s should have them after round %llu.\n",
+               hex(run.params, 8), hex(run.parent, 4), (unsigned long long)run.parent_round);
+}
+
 static void tell_story(void)
 {
     static const char *const ends[] = {"", "The run goes on.", "The run is paused.", "The run is done.",
@@ -5323,6 +5491,7 @@ static void tell_story(void)
         printf("texts that never left their owners' machines.\n");
     else
         printf("the text with the hash %s.\n", hex(run.dataset, 8));
+    tell_origin();
     for (size_t i = 0; i < person_count; i++) {
         const struct person *person = people + i;
         if (!person->rounds && !person->audits) continue;
@@ -5358,9 +5527,12 @@ static void tell_story(void)
  * The last three are each a quorum's signed reports. The next manifest follows from them by 20 rules, whose numbers
  * stand in the comments here. It names a step, the rounded sum of the counted units, from which we compute its model.
  * If stewards find a counted unit wrong, the run goes back to before it, and the rounds since are void.
+ *
+ * Runs of mycel 2.0 have version 1 of these rules. Version 2 adds vouches (the stewards know a guest's owner), supports
+ * (the guests on whose word a unit is in the model), and a plan that follows the guests that are ready.
  */
 
-enum { STEWARDS = 16, REPLACEMENTS = 96, UNITS = 64, VERDICTS = 16 };
+enum { STEWARDS = 16, REPLACEMENTS = 96, UNITS = 64, VERDICTS = 16, VOUCHES = 64, SUPPORTS = 1 << 18 };
 enum { RESULT = 32 + 8, VERDICT = 8 + 1 + RESULT, OPENING = 32 + 8 + 32 + 1 + RESULT }; /* sizes in bytes */
 enum { SEALS = 1, OPENINGS, CUT };
 enum { TRAINING, SETTLING, FINISHED };
@@ -5368,7 +5540,8 @@ enum { COMPLETE, STOPPED, DIVERGED };
 enum { ON_TRIAL, COUNTED, EXCLUDED };
 enum { CONFIRMED = 1, DIFFERS, DISPUTED, UNCONFIRMED, NO_PLACE };
 enum { SEALED, CONFIRMING, CONTESTING, REMOVED };
-enum { HONEST = 1, BACK, STOP, REPLACE };
+enum { HONEST = 1, BACK, STOP, REPLACE, ROUNDS, DEADLINE, VOUCH };
+enum { DISPUTE, CHALLENGE, CHECK };
 
 #define NONE UINT64_MAX /* no round */
 
@@ -5380,7 +5553,8 @@ struct roster {
 /* Manifest r. What it says of units and of the step is about round r - 1. */
 struct public_round {
     uint64_t time, serial, honest, delivered, guests, wrong, back, counted, disputed, trained, units_trained;
-    int stage, ending, units;
+    uint64_t rounds, deadline, ready, vouched, warm_up, unchecked;
+    int stage, ending, units, is_vouched_only;
     uint8_t hash[32], step[32];
     uint8_t *results;        /* of the counted units */
     const uint8_t *model;    /* the hashes of parameters and momentum, then the exponents */
@@ -5390,7 +5564,7 @@ struct public_round {
     float *saved;            /* a target's model, until the run has gone back */
 };
 
-/* The next four begin with a guest's id, by which they are sorted and found. */
+/* The next five begin with a guest's id, by which they are sorted and found. */
 struct guest {
     uint8_t id[32];
     char name[64];
@@ -5421,15 +5595,26 @@ struct payment {
     int unit;
 };
 
+struct vouch {
+    uint8_t id[32];
+    uint64_t owner; /* 0: the guest has been excluded since */
+};
+
+struct support {
+    uint64_t round;
+    int unit;
+    uint8_t id[32];
+};
+
 /* A unit that the stewards have to train themselves */
 struct open_case {
     uint64_t round;
-    int unit, is_challenge, kept[3]; /* kept: its old claims of each kind, in rule 14 */
+    int unit, kind, kept[3]; /* kept: its old claims of each kind, in rule 14 */
 };
 
 struct report {
     const uint8_t *steward, *list, *verdicts;
-    uint64_t held, time;
+    uint64_t held, time, waiting;
     int verdict_count;
     struct bytes motion;
 };
@@ -5440,7 +5625,7 @@ static struct {
     uint64_t copies, tokens;                          /* of a unit */
     struct bytes certificates;
     const uint8_t *tile; /* where the certificates begin */
-    int has_objects;
+    int has_objects, version;
 
     struct public_round *round;
     uint64_t r; /* the round in progress */
@@ -5453,7 +5638,9 @@ static struct {
     struct guest_claim *claim;
     struct open_case *open;
     struct payment *payment;
-    size_t entries, guests, claims, cases, payments;
+    struct support *support;
+    struct vouch vouch[VOUCHES];
+    size_t entries, guests, claims, cases, payments, supports, vouches;
 } commons;
 
 static int wants_whole_round;
@@ -5667,7 +5854,7 @@ static uint64_t number_within(struct bytes field, uint64_t least, uint64_t most)
 }
 
 /* Makes what manifest 0 has to say. */
-static void begin_public_run(uint64_t honest)
+static void begin_public_run(uint64_t honest, uint64_t deadline)
 {
     uint8_t *first = allocate(64 + run.exponents.left);
     memcpy(first, run.params, 32);
@@ -5675,7 +5862,8 @@ static void begin_public_run(uint64_t honest)
     memcpy(first + 64, run.exponents.at, run.exponents.left);
     commons.round = grow(0, 0, sizeof *commons.round);
     *commons.round = (struct public_round){
-        .time = run.made, .honest = honest, .wrong = NONE, .back = NONE, .units = 1, .model = first, .below = NONE};
+        .time = run.made, .honest = honest, .wrong = NONE, .back = NONE, .units = 1, .model = first, .below = NONE,
+        .rounds = run.rounds, .deadline = deadline, .warm_up = 1};
 }
 
 static void read_public_description(struct bytes entry)
@@ -5690,6 +5878,11 @@ static void read_public_description(struct bytes entry)
     for (uint64_t tag = 1; tag <= 8; tag++) {
         if (take_number(&from, 2) != tag) wrong("it lacks its field %d", (int)tag);
         field[tag] = take_slice(&from);
+    }
+    commons.version = from.left > 64 && read_little(from.at, 2) == 9 ? 2 : 1;
+    if (commons.version == 2) {
+        take(&from, 2);
+        if (take_slice(&from).left != 32) wrong("its field 9 is no hash");
     }
     if (from.left > 64) unable("it has unknown fields; use the checker of the mycel version that made the record");
     const uint8_t *signature = take(&from, 64);
@@ -5713,14 +5906,13 @@ static void read_public_description(struct bytes entry)
     commons.stewards = take_roster(field + 3);
     take_end(field + 3);
     check_roster();
-    commons.copies = number_within(field[5], 1, 4096);
+    commons.copies = number_within(field[5], commons.version == 1, 4096);
     commons.tokens = (uint64_t)model.batch * (uint64_t)model.context * (uint64_t)settings.steps;
-    number_within(run.deadline, 100, 86400000);
     number_within(field[6], 100, 86400000);
     number_within(field[7], 100, 86400000);
     take(field + 8, 32);
     take_end(field + 8);
-    begin_public_run(number_within(field[4], 0, 4096));
+    begin_public_run(number_within(field[4], 0, 4096), number_within(run.deadline, 100, 86400000));
 }
 
 /* -- Reports and their lists -- */
@@ -5741,12 +5933,39 @@ static int compare_verdicts(const void *a, const void *b)
     return by_round ? by_round : ((const uint8_t *)a)[8] - ((const uint8_t *)b)[8];
 }
 
+static size_t take_vouches(struct bytes *from, struct vouch all[VOUCHES])
+{
+    size_t count = (size_t)take_number(from, 1);
+    if (count > VOUCHES) wrong("a motion in it has too many vouches");
+    for (size_t i = 0; i < count; i++) {
+        take_hash(from, all[i].id);
+        all[i].owner = take_number(from, 8);
+        if (i && compare_ids(all + i - 1, all + i) >= 0) wrong("a motion's vouches don't ascend");
+    }
+    return count;
+}
+
+static struct bytes take_motion(struct bytes *from)
+{
+    static const uint64_t least[VOUCH + 1] = {[ROUNDS] = 1, [DEADLINE] = 100};
+    static const uint64_t most[VOUCH + 1] = {[HONEST] = 4096, [BACK] = NONE, [ROUNDS] = 1 << 24, [DEADLINE] = 86400000};
+    struct bytes motion = *from;
+    struct vouch vouches[VOUCHES];
+    uint64_t kind = take_number(from, 1);
+    if (kind > (commons.version == 1 ? REPLACE : VOUCH)) wrong("a report in it has an unknown motion");
+    if (kind) take(from, 8); /* its serial */
+    if (most[kind]) number_within((struct bytes){take(from, 8), 8}, least[kind], most[kind]);
+    if (kind == REPLACE) take(from, 32 + 32);
+    if (kind == VOUCH) take_vouches(from, vouches);
+    motion.left -= from->left;
+    return motion;
+}
+
 /* All of a report but its signature, which the caller checks */
 static struct report read_report(struct bytes from, int phase)
 {
-    static const size_t motion_size[] = {[HONEST] = 8, [BACK] = 8 + 8, [STOP] = 8, [REPLACE] = 8 + 64};
     struct report report;
-    if (take_number(&from, 1) != 1) unable("a report's version isn't 1");
+    if (take_number(&from, 1) != (uint64_t)commons.version) wrong("a report in it has another version than its run");
     if (memcmp(take(&from, 32), run.id, 32)) wrong("a report in it is of another run");
     report.steward = take(&from, 32);
     if (take_number(&from, 8) != 4 * commons.r + 1 + (uint64_t)phase) wrong("a report in it is for another height");
@@ -5754,14 +5973,7 @@ static struct report read_report(struct bytes from, int phase)
     if (is_zero(report.list) != (phase == CUT)) wrong("a report in it lacks its list, or has one in a cut");
     report.held = take_number(&from, 8);
     report.time = take_number(&from, 8);
-
-    report.motion = from;
-    uint64_t kind = take_number(&from, 1);
-    if (kind > REPLACE) wrong("a report in it has an unknown motion");
-    take(&from, motion_size[kind]);
-    if (kind == HONEST && take_number(&from, 8) > 4096) wrong("a motion in it counts on too many guests");
-    report.motion.left -= from.left;
-
+    report.motion = take_motion(&from);
     report.verdict_count = (int)take_number(&from, 1);
     report.verdicts = from.at;
     if (report.verdict_count > VERDICTS) wrong("a report in it has too many verdicts");
@@ -5770,6 +5982,7 @@ static struct report read_report(struct bytes from, int phase)
         take_unit(&from);
         if (i && compare_verdicts(verdict - VERDICT, verdict) >= 0) wrong("a report's verdicts don't ascend");
     }
+    report.waiting = commons.version == 2 ? take_number(&from, 4) : 0;
     take(&from, 64);
     take_end(&from);
     return report;
@@ -5868,6 +6081,17 @@ static struct guest *find_guest(const uint8_t id[32])
     return find(id, commons.guest, commons.guests, sizeof *commons.guest, compare_ids);
 }
 
+static struct vouch *find_vouch(const uint8_t id[32])
+{
+    return find(id, commons.vouch, commons.vouches, sizeof *commons.vouch, compare_ids);
+}
+
+/* 0 if the guest isn't vouched */
+static uint64_t owner_of(const uint8_t id[32])
+{
+    return find_vouch(id) ? find_vouch(id)->owner : 0;
+}
+
 static int compare_claims(const void *a, const void *b)
 {
     const struct guest_claim *first = a, *second = b;
@@ -5886,10 +6110,10 @@ static struct open_case *find_case(uint64_t round, int unit)
     return find(&key, commons.open, commons.cases, sizeof key, compare_cases);
 }
 
-static void add_case(uint64_t round, int unit, int is_challenge)
+static void add_case(uint64_t round, int unit, int kind)
 {
     commons.open = grow(commons.open, commons.cases, sizeof *commons.open);
-    commons.open[commons.cases++] = (struct open_case){round, unit, is_challenge, {0}};
+    commons.open[commons.cases++] = (struct open_case){round, unit, kind, {0}};
     sort(commons.open, commons.cases, sizeof *commons.open, compare_cases);
 }
 
@@ -5943,6 +6167,7 @@ static void exclude(struct guest *guest, uint64_t round)
     guest->excluded = commons.round[commons.r + 1].time;
     guest->outcome = DIFFERS;
     guest->noted = round;
+    if (find_vouch(guest->id)) find_vouch(guest->id)->owner = 0;
 }
 
 /* 1: each guest's seals, which are sorted, become one entry at most. */
@@ -6041,13 +6266,17 @@ static size_t find_verdicts(uint8_t (*found)[VERDICT])
 static void count_units(struct public_round *next, const uint8_t *own)
 {
     const struct entry *first[UNITS] = {0};
-    uint64_t agreed = 0;
+    uint64_t agreed = 0, first_owner[UNITS] = {0};
     for (size_t i = 0; i < commons.entries; i++) {
         const struct entry *entry = commons.entry + i;
         if (!entry->is_open || entry->is_trial || !entry->unit) continue;
         if (!first[entry->unit]) first[entry->unit] = entry;
         if (memcmp(first[entry->unit]->result, entry->result, RESULT)) next->disputed |= (uint64_t)1 << entry->unit;
-        if (first[entry->unit]->block != entry->block) agreed |= (uint64_t)1 << entry->unit;
+        uint64_t owner = owner_of(entry->id);
+        if (!first_owner[entry->unit]) first_owner[entry->unit] = owner;
+        int has_two_owners = owner && owner != first_owner[entry->unit];
+        if (has_two_owners || (first[entry->unit]->block != entry->block && !next[-1].is_vouched_only))
+            agreed |= (uint64_t)1 << entry->unit;
     }
     if (own && is_zero(own)) next->ending = DIVERGED;
     next->counted = own && !is_zero(own);
@@ -6055,7 +6284,7 @@ static void count_units(struct public_round *next, const uint8_t *own)
         int holders = 0;
         for (int i = 0; i < commons.quorum; i++) holders += commons.report[i].held >> unit & 1;
         if (next->disputed >> unit & 1)
-            add_case(commons.r, unit, 0);
+            add_case(commons.r, unit, DISPUTE);
         else if (agreed >> unit & 1 && holders >= commons.enough)
             next->counted |= (uint64_t)1 << unit;
     }
@@ -6070,7 +6299,7 @@ static int is_compared(const struct entry *entry)
     return entry->is_open && counted_result(commons.r, entry->unit) && !(entry->is_trial && entry->unit);
 }
 
-/* 9 and 10 */
+/* 9, and the sealed claims of 10 */
 static void judge_entries(const struct public_round *next)
 {
     uint64_t equal[UNITS] = {0}, r = commons.r;
@@ -6102,6 +6331,21 @@ static void judge_entries(const struct public_round *next)
     sort(commons.claim, commons.claims, sizeof *commons.claim, compare_claims);
 }
 
+/* 10. The entries ascend by guest, and all other supports are of earlier rounds. */
+static void add_supports(const struct public_round *next)
+{
+    for (int unit = 1; unit < UNITS; unit++)
+        for (size_t i = 0; i < commons.entries && next->counted >> unit & 1; i++) {
+            const struct entry *entry = commons.entry + i;
+            struct support support = {commons.r, unit, {0}};
+            if (entry->unit != unit || !is_compared(entry)) continue;
+            if (next[-1].is_vouched_only && !owner_of(entry->id)) continue;
+            memcpy(support.id, entry->id, 32);
+            commons.support = grow(commons.support, commons.supports, sizeof support);
+            commons.support[commons.supports++] = support;
+        }
+}
+
 /* 11, in another order, which gives the same */
 static void judge_late_openings(void)
 {
@@ -6112,8 +6356,34 @@ static void judge_late_openings(void)
         note(find_guest(claim->id), contests ? DISPUTED : UNCONFIRMED, claim->round);
         claim->is_late = 0;
         claim->kind = contests ? CONTESTING : REMOVED;
-        if (contests && !find_case(claim->round, claim->unit)) add_case(claim->round, claim->unit, 1);
+        if (contests && !find_case(claim->round, claim->unit)) add_case(claim->round, claim->unit, CHALLENGE);
     }
+}
+
+/* 12: a single steward's result can challenge a recent unit. */
+static void challenge_by_report(const struct report *report)
+{
+    for (int i = 0; i < report->verdict_count; i++) {
+        const uint8_t *own = report->verdicts + VERDICT * i;
+        uint64_t round = read_little(own, 8);
+        if (round >= commons.r || round + 4 < commons.r) continue;
+        if (!contradicts(round, own[8], own + 9) || commons.round[round].is_void) continue;
+        if (!find_case(round, own[8])) add_case(round, own[8], CHALLENGE);
+        return;
+    }
+}
+
+static void judge_supports(uint64_t round, int unit, int overturns)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < commons.supports; i++) {
+        const struct support support = commons.support[i];
+        if (support.round != round || support.unit != unit)
+            commons.support[kept++] = support;
+        else if (overturns)
+            exclude(find_guest(support.id), round);
+    }
+    commons.supports = kept;
 }
 
 /* 12: the stewards have trained a unit of an earlier round again. */
@@ -6143,12 +6413,23 @@ static void apply_verdict(struct public_round *next, const uint8_t *verdict)
             if (is_paid) pay(guest, round, unit, commons.tokens / right);
             claim->kind = REMOVED;
         }
+    judge_supports(round, unit, overturns);
     uint64_t *lowered = open ? &next->back : &next->wrong;
     if (taints && round < *lowered) *lowered = round;
     if (open) memmove(open, open + 1, (size_t)(commons.open + --commons.cases - open) * sizeof *open);
 }
 
-/* 13 */
+/* 13: a guest that has lost its vouch in this run doesn't get it back. */
+static void replace_vouches(struct bytes motion)
+{
+    struct vouch voted[VOUCHES];
+    size_t count = take_vouches(&motion, voted);
+    for (size_t i = 0; i < count; i++)
+        if (find_vouch(voted[i].id) && !owner_of(voted[i].id)) voted[i].owner = 0;
+    memcpy(commons.vouch, voted, count * sizeof *voted);
+    commons.vouches = count;
+}
+
 static void apply_motion(struct public_round *next)
 {
     for (int i = 0; i < commons.quorum; i++) {
@@ -6159,9 +6440,12 @@ static void apply_motion(struct public_round *next)
                      !memcmp(commons.report[j].motion.at, motion.at, motion.left);
         uint64_t kind = take_number(&motion, 1), serial = kind ? take_number(&motion, 8) : 0;
         if (alike < commons.enough || serial <= next->serial) continue;
-        uint64_t number = kind == STOP ? 0 : read_little(motion.at, 8);
+        uint64_t number = kind == STOP || kind == VOUCH ? 0 : read_little(motion.at, 8);
         next->serial = serial;
         if (kind == HONEST) next->honest = number;
+        if (kind == ROUNDS) next->rounds = number;
+        if (kind == DEADLINE) next->deadline = number;
+        if (kind == VOUCH) replace_vouches(motion);
         if (kind == STOP && next[-1].stage == TRAINING) next->ending = STOPPED;
         if (kind == BACK && number <= commons.r && !commons.round[number].is_void && number < next->back)
             next->back = number;
@@ -6170,14 +6454,42 @@ static void apply_motion(struct public_round *next)
     }
 }
 
-/* 14 */
+/* 14: each unit before the round `end` keeps its first `most` supports that aren't excluded, or becomes a check. */
+static void sift_supports(uint64_t end, size_t most)
+{
+    const struct support *all = commons.support;
+    size_t kept = 0;
+    for (size_t i = 0; i < commons.supports && all[i].round < end;) {
+        const struct support first = all[i];
+        size_t before = kept;
+        for (; i < commons.supports && all[i].round == first.round && all[i].unit == first.unit; i++) {
+            const struct guest *guest = find_guest(all[i].id);
+            if (kept - before < most && !(guest && guest->standing == EXCLUDED)) commons.support[kept++] = all[i];
+        }
+        if (kept > before) continue;
+        if (!find_case(first.round, first.unit)) add_case(first.round, first.unit, CHECK);
+        find_case(first.round, first.unit)->kind = CHECK;
+    }
+    commons.supports = kept;
+}
+
+static void prune_supports(const struct public_round *next)
+{
+    sift_supports(next->back, SIZE_MAX);
+    for (size_t most = 16; most && commons.supports > SUPPORTS; most /= 2) sift_supports(NONE, most);
+    if (commons.supports <= SUPPORTS) return;
+    memmove(commons.support, commons.support + commons.supports - SUPPORTS, SUPPORTS * sizeof *commons.support);
+    commons.supports = SUPPORTS;
+}
+
 static void remove_old(const struct public_round *next)
 {
     size_t kept = 0;
     for (size_t i = 0; i < commons.cases; i++) {
         struct open_case *open = commons.open + i;
         memset(open->kept, 0, sizeof open->kept);
-        if (open->is_challenge || open->round + 4 > commons.r) commons.open[kept++] = *open;
+        if (open->kind == CHECK && open->round >= next->back) continue;
+        if (open->kind != DISPUTE || open->round + 4 > commons.r) commons.open[kept++] = *open;
     }
     commons.cases = kept;
     kept = 0;
@@ -6198,10 +6510,12 @@ static int compare_blocks(const void *a, const void *b)
 
 static int compare_ranks(const void *a, const void *b)
 {
-    return memcmp(((const struct entry *)a)->rank, ((const struct entry *)b)->rank, 32);
+    const struct entry *first = a, *second = b;
+    int by_vouch = !owner_of(first->id) - !owner_of(second->id);
+    return by_vouch ? by_vouch : memcmp(first->rank, second->rank, 32);
 }
 
-/* 15 to 17. A block has four places, and an excluded guest takes them all. */
+/* 15 to 17. A block has four places, and an excluded guest takes them all. A vouched guest needs none. */
 static void give_places(struct public_round *next)
 {
     uint64_t *taken = allocate(commons.guests * sizeof *taken);
@@ -6227,7 +6541,7 @@ static void give_places(struct public_round *next)
         struct guest *guest = find_guest(commons.entry[i].id);
         if (!commons.entry[i].is_open) continue;
         if (commons.entry[i].is_trial && guest->standing == ON_TRIAL && guest->outcome == CONFIRMED) {
-            if (next->guests < 4096 && taken[guest->neighbours] < 4) {
+            if (next->guests < 4096 && (taken[guest->neighbours] < 4 || owner_of(guest->id))) {
                 guest->standing = COUNTED;
                 next->guests++;
                 taken[guest->neighbours]++;
@@ -6256,10 +6570,94 @@ static void forget_guests(void)
     sort(commons.guest, commons.guests = 16384, sizeof *commons.guest, compare_ids);
 }
 
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* 20 in version 1: a large run warms up with one unit, for a fixed number of rounds. */
+static uint64_t units_by_rounds(const struct public_round *next)
+{
+    uint64_t planned = smaller(next->honest / commons.copies, UNITS);
+    for (uint64_t ago = 0; ago <= planned / 16; ago++)
+        if (ago == commons.r + 1 || (next - ago)->back != NONE) return 1;
+    return smaller(next->delivered, next->honest) / commons.copies;
+}
+
+/* 20: during the warm-up, each guest that is linked but has no seal may be an honest one that still downloads. */
+static void count_ready(struct public_round *next, int awaits_owners)
+{
+    const struct public_round *last = next - 1;
+    uint64_t counts[STEWARDS];
+    if (next->back != NONE || !last->units) {
+        next->warm_up = 1;
+        return;
+    }
+    for (int i = 0; i < commons.quorum; i++) counts[i] = commons.report[i].waiting;
+    sort(counts, (size_t)commons.quorum, sizeof *counts, compare_numbers);
+    uint64_t waiting = smaller(counts[commons.quorum / 2], next->honest);
+    int awaits_guests = !next->delivered || awaits_owners || 16 * waiting > next->honest;
+    if (last->warm_up && last->warm_up < 32 && awaits_guests) next->warm_up = last->warm_up + 1;
+    next->ready = smaller(next->delivered, next->honest - (next->warm_up ? waiting : 0));
+}
+
+/* How many different numbers other than 0 there are; it sorts them. */
+static uint64_t count_owners(uint64_t *owners, size_t size)
+{
+    uint64_t count = 0;
+    sort(owners, size, sizeof *owners, compare_numbers);
+    for (size_t i = 0; i < size; i++) count += owners[i] != (i ? owners[i - 1] : 0);
+    return count;
+}
+
+/* 20: the owners whose guests have delivered. A fast minority of them would have the units to itself. */
+static uint64_t count_vouched(int *is_minority)
+{
+    uint64_t all[VOUCHES], present[VOUCHES];
+    size_t delivered = 0;
+    for (size_t i = 0; i < commons.vouches; i++) all[i] = commons.vouch[i].owner;
+    for (size_t i = 0; i < commons.entries; i++) {
+        const struct guest *guest = commons.entry[i].is_open ? find_guest(commons.entry[i].id) : 0;
+        if (guest && guest->standing == COUNTED && owner_of(guest->id)) present[delivered++] = owner_of(guest->id);
+    }
+    uint64_t count = count_owners(present, delivered), owners = count_owners(all, commons.vouches);
+    *is_minority = owners && 2 * count <= owners;
+    return count;
+}
+
+/* 20: false keys own a unit that all ready guests miss. The run expects fewer than 0.01 of those. */
+static uint64_t units_by_chance(const struct public_round *next)
+{
+    uint64_t units = 1;
+    for (; units < UNITS; units++) {
+        double missed = power_of(1 - 1 / (double)(units + 1), next->ready);
+        if (!((double)next->rounds * ((double)units * missed) < 0.01)) break;
+    }
+    return units;
+}
+
+static void plan_units(struct public_round *next, int is_held_back)
+{
+    uint64_t units;
+    if (commons.version == 1) {
+        units = units_by_rounds(next);
+    } else {
+        int is_minority;
+        uint64_t vouched = count_vouched(&is_minority);
+        count_ready(next, is_minority);
+        if (next->back == NONE && !(next->warm_up && is_minority)) next->vouched = vouched;
+        units = commons.copies ? next->ready / commons.copies : units_by_chance(next);
+    }
+    next->units = units && !is_held_back ? (int)smaller(units, UNITS) : 1;
+    int by_vouches = 1 + (int)(next->vouched + 2) / 3;
+    next->is_vouched_only = !is_held_back && next->vouched >= 2 && by_vouches > next->units;
+    if (next->is_vouched_only) next->units = by_vouches;
+}
+
 /* 19 and 20, but for the hashes of a new model */
 static void plan_round(struct public_round *next)
 {
-    size_t challenges = 0, unsettled = commons.cases;
+    size_t challenges = 0, unsettled = commons.cases + (size_t)next[-1].is_vouched_only;
     next->below = commons.r;
     if (next->back != NONE) {
         struct public_round *target = commons.round + next->back;
@@ -6275,18 +6673,17 @@ static void plan_round(struct public_round *next)
         next->trained++;
         next->units_trained += (uint64_t)count_slots(next->counted);
     }
-    for (size_t i = 0; i < commons.cases; i++) challenges += (size_t)commons.open[i].is_challenge;
+    for (size_t i = 0; i < commons.cases; i++) {
+        challenges += commons.open[i].kind != DISPUTE;
+        if (commons.open[i].kind == CHECK && !next->unchecked) next->unchecked = commons.open[i].round + 1; /* 17 */
+    }
     for (size_t i = 0; i < commons.claims; i++) unsettled += commons.claim[i].kind == SEALED;
-    if (next->ending != COMPLETE || next->trained >= run.rounds) {
+    if (next->ending != COMPLETE || next->trained >= next->rounds) {
         next->stage = unsettled ? SETTLING : FINISHED;
+        next->vouched = next[-1].vouched;
         return;
     }
-    uint64_t units = (next->delivered < next->honest ? next->delivered : next->honest) / commons.copies;
-    uint64_t planned = next->honest / commons.copies < UNITS ? next->honest / commons.copies : UNITS;
-    for (uint64_t ago = 0; ago <= planned / 16 && units; ago++) /* a large run warms up with one unit */
-        if (ago == commons.r + 1 || (next - ago)->back != NONE) units = 0;
-    if (!units || challenges >= 64) units = 1;
-    next->units = units < UNITS ? (int)units : UNITS;
+    plan_units(next, challenges >= 64);
 }
 
 /* Derives the next manifest from the entries and the cut's reports, and begins its round. */
@@ -6298,7 +6695,8 @@ static void close_public_round(void)
     struct public_round *last = commons.round + commons.r, *next = last + 1;
     *next = (struct public_round){.serial = last->serial, .honest = last->honest, .wrong = last->wrong, .back = NONE,
                                   .trained = last->trained, .units_trained = last->units_trained,
-                                  .ending = last->ending, .model = last->model};
+                                  .ending = last->ending, .model = last->model, .rounds = last->rounds,
+                                  .deadline = last->deadline};
     for (int i = 0; i < commons.quorum; i++) times[i] = commons.report[i].time;
     sort(times, (size_t)commons.quorum, sizeof *times, compare_numbers);
     next->time = times[commons.quorum / 2] > last->time ? times[commons.quorum / 2] : last->time; /* 4 */
@@ -6308,11 +6706,15 @@ static void close_public_round(void)
     const uint8_t *own = find(first_unit, verdicts, count, VERDICT, compare_verdicts);
     count_units(next, own && last->units ? own + 9 : 0);
     judge_entries(next);
+    if (commons.version == 2) add_supports(next);
     judge_late_openings();
+    for (int i = 0; i < commons.quorum && commons.version == 2 && last->stage != FINISHED; i++)
+        challenge_by_report(commons.report + i);
     commons.verdict_count = 0;
     for (size_t i = 0; i < count && commons.verdict_count < VERDICTS; i++)
         if (read_little(verdicts[i], 8) < commons.r) apply_verdict(next, verdicts[i]);
     apply_motion(next);
+    prune_supports(next);
     remove_old(next);
     give_places(next);
     forget_guests();
@@ -6323,10 +6725,25 @@ static void close_public_round(void)
 
 /* -- Manifests -- */
 
+static void add_vouches_and_supports(struct text *state)
+{
+    add_number(state, commons.vouches, 1);
+    for (size_t i = 0; i < commons.vouches; i++) {
+        text_add(state, commons.vouch[i].id, 32);
+        add_number(state, commons.vouch[i].owner, 8);
+    }
+    add_number(state, commons.supports, 4);
+    for (size_t i = 0; i < commons.supports; i++) {
+        add_number(state, commons.support[i].round, 4);
+        add_number(state, (uint64_t)commons.support[i].unit, 1);
+        text_add(state, commons.support[i].id, 32);
+    }
+}
+
 static void state_root(uint8_t root_hash[32])
 {
     struct text state = {0, 0, 0};
-    add_number(&state, 1, 1);
+    add_number(&state, (uint64_t)commons.version, 1);
     add_number(&state, commons.guests, 4);
     add_number(&state, commons.claims, 4);
     add_number(&state, commons.cases, 4);
@@ -6358,8 +6775,9 @@ static void state_root(uint8_t root_hash[32])
     for (size_t i = 0; i < commons.cases; i++) {
         add_number(&state, commons.open[i].round, 8);
         add_number(&state, (uint64_t)commons.open[i].unit, 1);
-        add_number(&state, (uint64_t)commons.open[i].is_challenge, 1);
+        add_number(&state, (uint64_t)commons.open[i].kind, 1);
     }
+    if (commons.version == 2) add_vouches_and_supports(&state);
     part_hash((const uint8_t *)state.at, state.size, root_hash);
     free(state.at);
 }
@@ -6376,6 +6794,17 @@ static void expect_number(struct bytes *from, uint64_t number, int size, const c
     expect_bytes(from, bytes, (size_t)size, field);
 }
 
+static void expect_plan(struct bytes *from, const struct public_round *derived)
+{
+    expect_number(from, derived->rounds, 4, "rounds");
+    expect_number(from, derived->deadline, 4, "deadline");
+    expect_number(from, derived->ready, 4, "ready guests");
+    expect_number(from, derived->vouched, 4, "vouched owners");
+    expect_number(from, (uint64_t)derived->is_vouched_only, 1, "need for vouched guests");
+    expect_number(from, derived->warm_up, 4, "warm-up");
+    expect_number(from, derived->unchecked, 8, "unchecked round");
+}
+
 /* A manifest has to say what the rules gave. Only a step, its model and the held-out loss are new to us. */
 static void check_public_manifest(struct bytes from)
 {
@@ -6384,7 +6813,7 @@ static void check_public_manifest(struct bytes from)
     int has_step = derived->counted && derived->back == NONE;
     uint8_t state[32] = {0};
     blake(derived->hash, from.at, from.left);
-    if (take_number(&from, 1) != 1) unable("its version isn't 1");
+    expect_number(&from, (uint64_t)commons.version, 1, "version");
     expect_number(&from, 0, 1, "kind");
     expect_bytes(&from, run.id, 32, "run");
     expect_number(&from, commons.r, 8, "round");
@@ -6428,6 +6857,7 @@ static void check_public_manifest(struct bytes from)
     }
     if (commons.r) state_root(state);
     expect_bytes(&from, state, 32, "state of the guests");
+    if (commons.version == 2) expect_plan(&from, derived);
     take_end(&from);
     name_object(derived->step);
 }
@@ -6591,6 +7021,8 @@ static float *check_steps(uint64_t wanted)
     }
     char name[65];
     check_object("latest", strcpy(name, hex(commons.round[commons.r].model, 32)));
+    if (is_listed("outer") || is_listed("outer.index"))
+        check_object("outer", strcpy(name, hex(commons.round[commons.r].model + 32, 32)));
     return kept;
 }
 
@@ -6626,7 +7058,7 @@ static void check_sum(const struct public_round *next, const int16_t *sums, uint
 static int8_t *replay_unit(uint64_t r, int unit, const float *start)
 {
     uint64_t steps = (uint64_t)settings.steps, bits;
-    struct steps clock = {commons.round[r].trained * steps, run.rounds * steps, steps, run.ramp};
+    struct steps clock = {commons.round[r].trained * steps, commons.round[r].rounds * steps, steps, run.ramp};
     uint8_t result[RESULT], (*hashes)[32] = allocate(32 * run.exponents.left);
     for (int i = 0; i < trained.tensors; start += outer.size[i++]) {
         const struct tensor *tensor = trained.tensor + i;
@@ -6662,7 +7094,7 @@ static void replay_units(uint64_t r, uint64_t units, const float *start)
     at("the run's description");
     build_model(base, outer.count);
     start_work(model.batch);
-    load_text(model.batch);
+    load_text(r, model.batch);
     int16_t *sums = allocate(trained.size * sizeof *sums);
     uint64_t(*peaks)[UNITS] = allocate(run.exponents.left * sizeof *peaks);
     for (int unit = 0; unit < UNITS; unit++) {
@@ -6720,17 +7152,20 @@ static void tell_public_story(void)
     printf("  %s of the public mesh %s (%s) started the run %s (%s) on %s.\n", maker ? maker->name : hex(run.maker, 4),
            mesh.name, hex(mesh.id, 4), run.name.left ? plain(run.name) : "without a name", hex(run.id, 4),
            date(run.made));
-    printf("  It teaches the model %s on the text with the hash %s.\n  Its stewards are",
-           plain(take_slice(&model_field)), hex(run.dataset, 8));
+    printf("  It teaches the model %s on the text with the hash %s.\n", plain(take_slice(&model_field)),
+           hex(run.dataset, 8));
+    tell_origin();
+    printf("  Its stewards are");
     for (int i = 0; i < commons.stewards.count; i++)
         printf(" %s (%s)%s", find_person(commons.stewards.id[i])->name, hex(commons.stewards.id[i], 4),
                i + 1 < commons.stewards.count ? "," : ".\n");
+    if (commons.vouches) printf("  They have vouched for %s.\n", plural(commons.vouches, "guest"));
     tell_credit();
     for (uint64_t r = 0; r < commons.r; r++) void_rounds += (uint64_t)commons.round[r].is_void;
     printf("  A quorum agreed on each of %s, and each manifest follows from the reports.\n",
            plural(history.size - 1, "decision"));
     printf("  Of %s, %llu became void, and the model has trained %llu of %llu. ", plural(commons.r, "round"),
-           (unsigned long long)void_rounds, (unsigned long long)last->trained, (unsigned long long)run.rounds);
+           (unsigned long long)void_rounds, (unsigned long long)last->trained, (unsigned long long)last->rounds);
     printf("The run %s%s.\n", last->stage == TRAINING ? "goes on" : ends[last->ending],
            last->stage == SETTLING ? ", but its last rounds can still become void" : "");
     printf("  The parameters have the hash %s.%s\n", hex(last->model, 8),
@@ -6761,19 +7196,25 @@ static void check_public_run(void)
         need_object(run.dataset);
     }
     if (commons.has_objects && run.has_base) need_object(run.base);
+    read_shard_list();
+    for (uint64_t r = 0; r < commons.r && commons.has_objects; r++)
+        for (uint64_t i = 0; i < run.shards.width && commons.round[r + 1].counted; i++) need_object(round_shard(r, i));
     check_objects();
     uint64_t units, r = choose_units(&units), wrong_round = commons.round[commons.r].wrong;
+    uint64_t unchecked = commons.round[commons.r].unchecked;
+    int is_result = wrong_round == NONE && !unchecked;
     FILE *exported = file_find("model.gguf");
     if (exported) fclose(exported);
-    if (exported && !is_listed("model.gguf") && wrong_round == NONE) {
+    if (exported && !is_listed("model.gguf") && is_result) {
         at("model.gguf");
         wrong("it isn't listed");
     }
     const float *start = commons.has_objects ? check_steps(r) : 0;
     tell_public_story();
-    if (start && (wanted_round || wrong_round == NONE)) replay_units(r, units, start);
+    if (start && (wanted_round || is_result)) replay_units(r, units, start);
     at("the model");
     if (wrong_round != NONE) wrong("it holds wrong work from round %llu on", (unsigned long long)wrong_round + 1);
+    if (unchecked) wrong("a unit of round %llu rests on excluded guests alone", (unsigned long long)unchecked);
     at("any work");
     if (!commons.has_objects)
         unable("the record has no parameters to start from; it may be exported with --no-objects");
@@ -6841,6 +7282,7 @@ int main(int count, char **words)
     read_description(next_entry());
     check_decisions();
     check_council();
+    read_shard_list();
     check_objects();
     tell_story();
     at("the model");

@@ -100,6 +100,7 @@ static void forget(void)
     memset(&commons, 0, sizeof commons);
     memset(&outer, 0, sizeof outer);
     sums = 0;
+    shard_roots = 0;
     sum_count = 0;
     is_public = 0;
 }
@@ -138,9 +139,9 @@ static void describe(struct bytes entry)
     memcpy(&back, &before, sizeof back);
 }
 
-/* A public run without its signatures: its id, its training, its stewards, and then for each round its lists of seals,
- * its lists of openings, its cut's reports and a manifest. An empty manifest isn't compared, so that the rules go on
- * after a changed report. */
+/* A public run without its signatures: its id, its training, its stewards, three settings, and then for each round its
+ * lists of seals, its lists of openings, its cut's reports and a manifest. An empty manifest isn't compared, so that
+ * the rules go on after a changed report. */
 static void play_public_run(struct bytes from)
 {
     take_hash(&from, run.id);
@@ -148,9 +149,11 @@ static void play_public_run(struct bytes from)
     commons.roster[commons.rosters++] = commons.stewards = take_roster(&from);
     commons.quorum = 1 + 2 * commons.stewards.count / 3;
     commons.enough = 1 + (commons.stewards.count - 1) / 3;
-    commons.copies = 1 + take_number(&from, 1);
+    commons.version = 1 + (int)take_number(&from, 1) % 2;
+    commons.copies = take_number(&from, 1);
+    if (commons.version == 1 && !commons.copies) return;
     commons.tokens = 1000;
-    begin_public_run(take_number(&from, 1));
+    begin_public_run(take_number(&from, 1), 1000);
     while (from.left) {
         for (int i = 0; i < commons.quorum; i++) read_seals(take_slice(&from), i);
         sort(commons.entry, commons.entries, sizeof *commons.entry, compare_seals);
@@ -197,6 +200,7 @@ static void read_public(int kind, struct bytes input)
     case 5: read_certificate(input, 0); break;
     case 6:
         commons.quorum = 3;
+        commons.version = 2;
         read_reports(input, SEALS);
         break;
     default: take_public_step(input);
