@@ -331,6 +331,8 @@ class History:
         motions = [self.motion(number) if self.happens(self.motions) else b"\0" for _ in range(2)]
         if self.version == 2 and number == 0 and self.happens({"plot": 1, "throng": 0}.get(self.kind, 0.5)):
             motions = [b"\7" + u64(1) + self.vouches()]
+        if self.kind == "plot" and number % 8 == 7:  # the vote names guests again that have been excluded since
+            motions = [b"\7" + u64(self.serial + 1) + self.vouches()]
         replays = {(number, 0)}
         for _ in range(self.replays):
             past, units = max(0, number - self.chance.randrange(-1, 8)), self.chance.choice((3, 12))
@@ -344,6 +346,10 @@ class History:
             for (past, unit), lie in replays.items():
                 result = u8(unit) + bytes(40) if lie is None else self.result(past, unit, lie + self.happens(0.1))
                 verdicts += [u64(past) + result] * self.happens(0.9)
+            if self.kind == "plot" and not cuts and number % 8 > 5:  # one steward differs, just in time or too late
+                past = number - 4 - number % 2
+                if min(replays) > (past, 0):
+                    verdicts.insert(0, u64(past) + self.result(past, 0, 1))
             while len(verdicts) > 16:
                 del verdicts[self.chance.randrange(len(verdicts) - 1)]
             held = u64(sum(self.happens(0.8) << unit for unit in range(64)))
