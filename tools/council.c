@@ -223,9 +223,8 @@ int command_council_vote(struct call *call)
 {
     const struct args *args = &call->args;
     json_t *answer;
-    const int status =
-        client_ask(call, "council_vote", json_pack("{s:s, s:s}", "id", args->words[0], "vote", args->words[1]),
-                   -1, &answer);
+    const int status = client_ask(call, "council_vote",
+                                  json_pack("{s:s, s:s}", "id", args->words[0], "vote", args->words[1]), -1, &answer);
     if (!answer) return status;
     if (call->out.json)
         output_json(json_incref(answer));

@@ -23,12 +23,13 @@ static void print_risk(FILE *to, const json_t *plan)
     char a[TEXT_SIZE];
     const json_t *vouched = json_object_get(plan, "vouched");
     if (json_is_object(vouched))
-        public_line_print(to, "vouched",
-                          "%.0f owners, for up to %.0f units a round. Two who conspire get a wrong unit summed in %.0f %% "
-                          "of their tries, and are excluded after any other. The stewards' samples find %.0f %% of "
-                          "those units in the next round; the others are replayed when the two are excluded",
-                          field_number(vouched, "owners", 0), field_number(vouched, "units", 0),
-                          100 * field_number(vouched, "pair_chance", 0), 100 * field_number(vouched, "sample_chance", 0));
+        public_line_print(
+            to, "vouched",
+            "%.0f owners, for up to %.0f units a round. Two who conspire get a wrong unit summed in %.0f %% "
+            "of their tries, and are excluded after any other. The stewards' samples find %.0f %% of "
+            "those units in the next round; the others are replayed when the two are excluded",
+            field_number(vouched, "owners", 0), field_number(vouched, "units", 0),
+            100 * field_number(vouched, "pair_chance", 0), 100 * field_number(vouched, "sample_chance", 0));
     if (field_number(plan, "units", 0) < 2) {
         public_line_print(to, "risk", "none from guests without a vouch, since they confirm no unit");
         return;
@@ -47,8 +48,9 @@ static void print_data(FILE *to, const json_t *plan)
     const json_t *shards = json_object_get(plan, "shards");
     const json_t *parent = json_object_get(plan, "continues");
     if (json_is_object(parent))
-        public_line_print(to, "continues", "run %s after round %.0f, with the parameters %s", field_text(parent, "run", ""),
-                          field_number(parent, "round", 0), field_text(parent, "params_hash", ""));
+        public_line_print(to, "continues", "run %s after round %.0f, with the parameters %s",
+                          field_text(parent, "run", ""), field_number(parent, "round", 0),
+                          field_text(parent, "params_hash", ""));
     public_line_print(to, "data", "%.8s; source: %s; licence: %s", field_text(plan, "data", "unstored"),
                       field_text(plan, "source", "not stated"), field_text(plan, "licence", "not stated"));
     if (json_is_object(shards))

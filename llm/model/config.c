@@ -8,10 +8,12 @@
 #include "llm/model/config_fields.h"
 
 // The first two have the shapes of SmolLM2, and the last that of TinyLlama.
-#define TOKEN_PRESET(title, layer_count, wide, head_count, key_heads, feed)                                        \
-    {.name = title, .family = FAMILY_LLAMA, .layers = layer_count, .width = wide, .heads = head_count,           \
-     .kv_heads = key_heads, .head_width = 64, .inner = feed, .vocab = 49152, .context = 1024, .batch = 16,       \
-     .tied = true, .rope_base = 10000, .norm_epsilon = 1e-5f}
+#define TOKEN_PRESET(title, layer_count, wide, head_count, key_heads, feed)                                   \
+    {                                                                                                         \
+        .name = title, .family = FAMILY_LLAMA, .layers = layer_count, .width = wide, .heads = head_count,     \
+        .kv_heads = key_heads, .head_width = 64, .inner = feed, .vocab = 49152, .context = 1024, .batch = 16, \
+        .tied = true, .rope_base = 10000, .norm_epsilon = 1e-5f                                               \
+    }
 
 const struct model_config *config_preset(const char *name)
 {

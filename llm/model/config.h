@@ -251,8 +251,9 @@ void hyper_outer_carries(struct hyper_parameters *hyper);
 CORE_MUST_USE enum core_err config_check(const struct model_config *config, char *why);
 
 // A model file: `key = value` lines, `#` and `;` comments; keys are the fields of struct model_config (`tied` is yes or
-// no), `tokenizer`, and `preset`, which must come first, to start from. `tokenizer` receives a path or a name on Hugging
-// Face, or "" for a model of bytes; the caller then sets `vocab`. USAGE with the line's number and reason in `why`.
+// no), `tokenizer`, and `preset`, which must come first, to start from. `tokenizer` receives a path or a name on
+// Hugging Face, or "" for a model of bytes; the caller then sets `vocab`. USAGE with the line's number and reason in
+// `why`.
 CORE_MUST_USE enum core_err config_parse(const char *text, size_t size, struct model_config *config,
                                          char tokenizer[CONFIG_LINE_SIZE], char *why);
 

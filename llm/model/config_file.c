@@ -47,7 +47,8 @@ static const struct field *find_field(const char *name, size_t length)
     return NULL;
 }
 
-static enum core_err parse_line(char *text, int line, bool first, struct model_config *config, char *tokenizer, char *why)
+static enum core_err parse_line(char *text, int line, bool first, struct model_config *config, char *tokenizer,
+                                char *why)
 {
     char *equals = strchr(text, '=');
     if (!equals) return config_refuse(why, "line %d: expected 'key = value'", line);
@@ -58,7 +59,9 @@ static enum core_err parse_line(char *text, int line, bool first, struct model_c
     if (strcmp(key, "preset") == 0) {
         const struct model_config *preset = config_preset(value);
         if (!first) return config_refuse(why, "line %d: preset must come before every other key", line);
-        if (!preset) return config_refuse(why, "line %d: unknown preset '%.40s'; expected small, baby, 135m, 360m or 1b", line, value);
+        if (!preset)
+            return config_refuse(why, "line %d: unknown preset '%.40s'; expected small, baby, 135m, 360m or 1b", line,
+                                 value);
         *config = *preset;
         if (preset->family != FAMILY_BYTES) memcpy(tokenizer, usual_tokenizer, sizeof usual_tokenizer);
         return CORE_ERR_OK;
@@ -97,7 +100,8 @@ static enum core_err settle_tokens(struct model_config *c, bool has_tokenizer, c
     return CORE_ERR_OK;
 }
 
-enum core_err config_parse(const char *text, size_t size, struct model_config *config, char tokenizer[CONFIG_LINE_SIZE], char *why)
+enum core_err config_parse(const char *text, size_t size, struct model_config *config, char tokenizer[CONFIG_LINE_SIZE],
+                           char *why)
 {
     tokenizer[0] = 0;
     *config = *config_preset("small");

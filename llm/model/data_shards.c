@@ -60,6 +60,11 @@ uint64_t data_shards_kept_bytes(const struct data_shards *shards)
            DATA_SHARDS_HELD_OUT;
 }
 
+uint64_t data_shards_round_bytes(const struct data_shards *shards)
+{
+    return (uint64_t)shards->stride * (DATA_SHARD_BYTES >> STRIDE_BITS);
+}
+
 void data_shards_write_head(struct writer *w, uint64_t bytes)
 {
     write_bytes(w, mark, sizeof mark);

@@ -38,6 +38,7 @@ uint64_t data_shards_last_round(const struct data_shards *shards, uint64_t posit
 uint32_t data_shards_index(const struct data_shards *shards, uint64_t seed, uint64_t position);
 // Bytes that a trainer keeps at most, with the list and the held-out part.
 uint64_t data_shards_kept_bytes(const struct data_shards *shards);
+uint64_t data_shards_round_bytes(const struct data_shards *shards);  // that it fetches in a round, on average
 
 // A list is a mark, the u64 `bytes`, and the roots.
 void data_shards_write_head(struct writer *w, uint64_t bytes);

@@ -96,7 +96,8 @@ static void iterate(struct hip_stream *stream, const struct buffers *b, float *x
 
     round_matrix(stream, gram, is_wide ? left : none, is_wide ? none : right);
     scale(stream, x, (size_t)rows * columns, LINEAR);
-    hip_int8_gemm(stream, &(struct hip_int8_gemm){is_wide ? left : crossing, is_wide ? crossing : right, x, x, columns});
+    hip_int8_gemm(stream,
+                  &(struct hip_int8_gemm){is_wide ? left : crossing, is_wide ? crossing : right, x, x, columns});
 }
 
 // Leaves Nesterov's momentum in place of the gradient, but for a factor.

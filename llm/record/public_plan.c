@@ -38,11 +38,12 @@ bool public_measures_after(const struct run_spec *training, uint32_t rounds, uin
     return training->val_every && (trained % training->val_every == 0 || trained == rounds);
 }
 
-// Each steward fetches each of the guests' updates from one of its copies, and each guest fetches the step.
+// Each steward fetches each of the guests' updates from one of its copies, and each guest the step and shards.
 static json_t *round_bytes_json(const struct public_spec *spec, uint32_t honest, uint32_t units)
 {
     const uint64_t update = tensors_parameters(spec_model(&spec->training)), updates = (units - 1) * update;
-    const uint64_t step = public_step_size(&spec->training), stewards = spec->stewards.count;
+    const uint64_t step = public_step_size(&spec->training) + data_shards_round_bytes(spec_shards(&spec->training));
+    const uint64_t stewards = spec->stewards.count;
     return json_pack("{s:I, s:I, s:I, s:I, s:I}", "guest_receives", (json_int_t)step, "guest_sends",
                      (json_int_t)(honest ? stewards * updates / honest : 0), "guest_sends_most",
                      (json_int_t)(stewards * update), "steward_receives", (json_int_t)updates, "steward_sends",
@@ -66,7 +67,8 @@ json_t *public_unchecked_json(const struct public_manifest *m)
     if (!m->unchecked) return json_null();
     hex_encode(id, m->run.bytes, 4);
     json_t *message = json_sprintf("run %s may hold wrong work from round %llu on: a summed unit rests on excluded "
-                                   "guests alone", id, (unsigned long long)m->unchecked);
+                                   "guests alone",
+                                   id, (unsigned long long)m->unchecked);
     return json_pack("{s:I, s:o, s:I, s:s, s:I, s:o, s:s}", "first_round", (json_int_t)m->unchecked, "run",
                      json_hash(&m->run), "round", (json_int_t)m->unchecked, "cause", "unchecked", "clean_round",
                      (json_int_t)m->unchecked - 1, "message", message, "remedy",
@@ -91,7 +93,8 @@ json_t *public_plan_json(const struct public_spec *spec, const struct public_man
     json_object_set_new(o, "profile", is_known ? json_string(hip_profile_name(profile)) : json_null());
     json_object_set_new(o, "wrong_chance", json_number(chance < 1 ? chance : 1));
     json_object_set_new(o, "wrong_units", json_number(chance * rounds));
-    json_object_set_new(o, "round_bytes", round_bytes_json(spec, MAX(honest, vouched), MAX(units, public_vouched_units(vouched))));
+    json_object_set_new(o, "round_bytes",
+                        round_bytes_json(spec, MAX(honest, vouched), MAX(units, public_vouched_units(vouched))));
     json_object_set_new(o, "vouched", vouched_json(spec, vouched, units));
     json_object_set_new(o, "data", hash_is_zero(&t->dataset) ? json_null() : json_hash(&t->dataset));
     run_plan_add_data(o, t);

@@ -275,7 +275,8 @@ static enum core_err check_latest(struct replay *p, struct record_folder *f)
     struct record_model model = {&r->spec.training, &r->run, r->head.round, p->models.present.params, {0}};
     struct slice rest;
     enum core_err err = record_folder_latest(f, RECORD_LATEST, &r->head.model.params, &rest);
-    if (!err && record_folder_lists(f, RECORD_OUTER)) err = record_folder_latest(f, RECORD_OUTER, &r->head.model.outer, &rest);
+    if (!err && record_folder_lists(f, RECORD_OUTER))
+        err = record_folder_latest(f, RECORD_OUTER, &r->head.model.outer, &rest);
     if (err || !record_folder_lists(f, RECORD_MODEL)) return err;
     err = record_folder_file(f, RECORD_MODEL, &rest);
     if (!err && model.spec->has_base) err = record_folder_take_object(f, &model.spec->base, &model.base);

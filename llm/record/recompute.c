@@ -107,7 +107,8 @@ enum core_err record_bench_enter_round(struct record_bench *b, struct record_fol
     if (!shards->count) return CORE_ERR_OK;
     if (!b->round_text) b->round_text = malloc((size_t)shards->width * DATA_SHARD_LIMIT);
     enum core_err err = b->round_text ? CORE_ERR_OK : CORE_ERR_NO_MEMORY;
-    b->data = (struct dataset){.train = b->round_text, .held_out = b->data.held_out, .held_out_size = b->data.held_out_size};
+    b->data =
+        (struct dataset){.train = b->round_text, .held_out = b->data.held_out, .held_out_size = b->data.held_out_size};
     for (uint32_t i = 0; i < shards->width && !err; i++) {
         const struct core_hash root = run_spec_shard(spec, b->list, data_shards_first(shards, round) + i);
         struct slice bytes = {0};

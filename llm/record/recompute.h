@@ -19,7 +19,7 @@ struct record_bench {
     struct text_index seen[2];
     struct slice list;    // of the data's shards; empty: it has none
     uint8_t *round_text;  // malloc'd: the shards of a round, which are then the training part of `data`
-    float *params;  // malloc'd by its user, or NULL
+    float *params;        // malloc'd by its user, or NULL
     int8_t *update;
     int8_t *residual;  // of the last unit that was encoded; NULL: none
 };

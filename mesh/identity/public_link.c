@@ -9,7 +9,8 @@
 
 static const struct token_form form = {.prefix = PREFIX "1", .noun = "link", .body_max = PUBLIC_LINK_MAX};
 
-size_t public_link_encode(const struct core_hash *mesh, const struct roster *roster, struct slice mirrors, char out[PUBLIC_LINK_TEXT_MAX])
+size_t public_link_encode(const struct core_hash *mesh, const struct roster *roster, struct slice mirrors,
+                          char out[PUBLIC_LINK_TEXT_MAX])
 {
     uint8_t body[PUBLIC_LINK_MAX];
     struct writer w = writer_over(body, sizeof body);

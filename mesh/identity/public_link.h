@@ -1,6 +1,6 @@
 // The link of a public mesh: one line of text (token_text.h) with the mesh id and the present stewards' ids and
-// addresses, and its mirrors. It has no secret, and every steward prints the same. Byte table: docs/specs/wire-format.md. Pure; any
-// thread.
+// addresses, and its mirrors. It has no secret, and every steward prints the same. Byte table:
+// docs/specs/wire-format.md. Pure; any thread.
 #ifndef MESH_IDENTITY_PUBLIC_LINK_H
 #define MESH_IDENTITY_PUBLIC_LINK_H
 
@@ -9,7 +9,8 @@
 #include "mesh/identity/roster.h"
 
 enum {
-    PUBLIC_LINK_MAX = CORE_HASH_SIZE + 4 + 1 + CHARTER_FOUNDERS_MAX * (CORE_ID_SIZE + 1 + CARD_ADDRESS_BYTES) + MIRRORS_TEXT_SIZE,
+    PUBLIC_LINK_MAX =
+        CORE_HASH_SIZE + 4 + 1 + CHARTER_FOUNDERS_MAX * (CORE_ID_SIZE + 1 + CARD_ADDRESS_BYTES) + MIRRORS_TEXT_SIZE,
     PUBLIC_LINK_TEXT_MAX = TOKEN_TEXT_SIZE(PUBLIC_LINK_MAX),  // with NUL
 };
 
@@ -22,7 +23,8 @@ struct public_link {
 };
 
 // Writes the text with NUL, and returns its length.
-size_t public_link_encode(const struct core_hash *mesh, const struct roster *roster, struct slice mirrors, char out[PUBLIC_LINK_TEXT_MAX]);
+size_t public_link_encode(const struct core_hash *mesh, const struct roster *roster, struct slice mirrors,
+                          char out[PUBLIC_LINK_TEXT_MAX]);
 // Does a pasted text hold the beginning of a link, of any version?
 bool public_link_is_in(const char *text);
 // Errors as for token_text_decode.

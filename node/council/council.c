@@ -231,12 +231,12 @@ static json_t *voters_json(const struct council_part *c, const struct council_it
 json_t *council_item_json(const struct council_part *c, const struct council_item *item)
 {
     static const char *const acts[] = {
-        [COUNCIL_START] = "start",    [COUNCIL_END] = "end",       [COUNCIL_ADOPT] = "adopt",
-        [COUNCIL_TRUST] = "trust",    [COUNCIL_SHUT] = "shut-out", [COUNCIL_ADMIT] = "admit",
-        [COUNCIL_ROLE] = "sponsor",   [COUNCIL_CHANGE] = "change", [COUNCIL_TAKE] = "unsponsor",
-        [COUNCIL_DROP] = "drop",      [COUNCIL_HONEST] = "honest", [COUNCIL_BACK] = "back",
-        [COUNCIL_REPLACE] = "replace", [COUNCIL_ROUNDS] = "rounds", [COUNCIL_DEADLINE] = "deadline",
- [COUNCIL_VOUCH] = "vouch", [COUNCIL_MIRRORS] = "mirrors"};
+        [COUNCIL_START] = "start",     [COUNCIL_END] = "end",        [COUNCIL_ADOPT] = "adopt",
+        [COUNCIL_TRUST] = "trust",     [COUNCIL_SHUT] = "shut-out",  [COUNCIL_ADMIT] = "admit",
+        [COUNCIL_ROLE] = "sponsor",    [COUNCIL_CHANGE] = "change",  [COUNCIL_TAKE] = "unsponsor",
+        [COUNCIL_DROP] = "drop",       [COUNCIL_HONEST] = "honest",  [COUNCIL_BACK] = "back",
+        [COUNCIL_REPLACE] = "replace", [COUNCIL_ROUNDS] = "rounds",  [COUNCIL_DEADLINE] = "deadline",
+        [COUNCIL_VOUCH] = "vouch",     [COUNCIL_MIRRORS] = "mirrors"};
     static const char *const outcomes[] = {"open", "adopted", "refused", "void"};
     char by[64];
     json_t *o = json_pack("{s:o, s:s, s:s, s:s}", "id", json_hash(&item->id), "act", acts[item->what.act], "by",

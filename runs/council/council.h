@@ -53,8 +53,8 @@ bool council_trusted(const struct job *job, const struct core_id *founder);
 uint32_t council_turn(const struct job *job);
 // Number of proposals that wait to be opened.
 uint32_t council_waiting(const struct job *job);
-// Would another proposal of this author wait until one of its open ones is decided? In a public mesh, proposals to end a
-// run count apart from all others, here and for council_is_spent.
+// Would another proposal of this author wait until one of its open ones is decided? In a public mesh, proposals to end
+// a run count apart from all others, here and for council_is_spent.
 bool council_is_busy_with(const struct job *job, const struct core_id *author, enum council_act act);
 // The limit of waiting proposals that another one of this author would exceed; 0: there is room.
 uint32_t council_waiting_limit(const struct job *job, const struct core_id *author);
@@ -80,8 +80,8 @@ bool council_motion_after(const struct job *job, const struct core_hash *run, ui
 // Gets the vouches that hold after that height, ascending by guest, and returns their number. Their names live as long
 // as the job.
 uint32_t council_vouches(const struct job *job, uint64_t height, struct council_vouch out[COUNCIL_VOUCHED_MAX]);
-uint32_t council_vouched_owners(const struct job *job);  // those of all vouches. `job` may be NULL
-struct slice council_mirrors(const struct job *job);  // of the last adopted proposal
+uint32_t council_vouched_owners(const struct job *job);                      // those of all vouches. `job` may be NULL
+struct slice council_mirrors(const struct job *job);                         // of the last adopted proposal
 bool council_has_ended(const struct job *job, const struct core_hash *run);  // an END of it is adopted
 // Have the stewards refused this run, so that no proposal to start it is open or adopted?
 bool council_has_refused(const struct job *job, const struct core_hash *run);

@@ -16,7 +16,7 @@ enum {
     COUNCIL_HONEST_MAX = 4096,      // PUBLIC_PLACES of runs/train/public
     COUNCIL_REPLACEMENTS_MAX = 96,  // ROSTER_REPLACEMENTS_MAX of mesh/identity/roster.h
     COUNCIL_CARD_MAX = 512,
-    COUNCIL_VOUCHED_MAX = 64,          // PUBLIC_VOUCHED_MAX of runs/train/public, as the next three
+    COUNCIL_VOUCHED_MAX = 64,  // PUBLIC_VOUCHED_MAX of runs/train/public, as the next three
     COUNCIL_ROUNDS_MAX = 1 << 24,
     COUNCIL_DEADLINE_LEAST_MS = 100,
     COUNCIL_DEADLINE_MOST_MS = 86400000,
@@ -59,10 +59,10 @@ enum council_act {
     COUNCIL_TAKE = 9,    // a sponsor loses that role
     COUNCIL_DROP = 10,   // frees a name of the mesh
     // A public mesh has only START, END and these:
-    COUNCIL_HONEST = 11,   // sets the number of honest guests that a run counts on
-    COUNCIL_BACK = 12,     // a run goes back to before a round
-    COUNCIL_REPLACE = 13,  // the holder of a card takes a steward's seat
-    COUNCIL_ROUNDS = 14,   // sets a run's outer steps
+    COUNCIL_HONEST = 11,    // sets the number of honest guests that a run counts on
+    COUNCIL_BACK = 12,      // a run goes back to before a round
+    COUNCIL_REPLACE = 13,   // the holder of a card takes a steward's seat
+    COUNCIL_ROUNDS = 14,    // sets a run's outer steps
     COUNCIL_DEADLINE = 15,  // sets a run's time for seals
     COUNCIL_VOUCH = 16,     // names the owners of guests, or withdraws that
     COUNCIL_MIRRORS = 17,   // sets the web servers from which guests may fetch

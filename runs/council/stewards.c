@@ -2,13 +2,14 @@
 //
 // The seats are the stewards. They change only when an adopted REPLACE closes, from the next height on. There are no
 // SEATS values and no further turns, so without a quorum the council waits. Stewards can propose START, END, and
-// the acts from HONEST on. A proposal is adopted by more than two thirds of the seats, and lost once that is impossible.
+// the acts from HONEST on. A proposal is adopted by more than two thirds of the seats, and lost once that is
+// impossible.
 //
 // Invariants, while fewer than a third of the stewards lie
 //   1. The voters of an open proposal are the present seats. A replaced steward's votes lapse, and the newcomer votes.
 //   2. A vote is final. Otherwise the steward that closes a proposal could choose among another's votes.
 //   3. A proposal's voting time doesn't end before the time that its author has signed.
-//   4. A steward opens at most COUNCIL_DAILY_MAX proposals a day, and as many to end a run, which bounds the chain's growth.
+//   4. A steward opens at most COUNCIL_DAILY_MAX proposals a day, and as many to end a run, which bounds the chain.
 //   5. The stewards of an adopted run, changed by its motions in order, are the present seats.
 #include <stdlib.h>
 #include <string.h>
@@ -136,7 +137,8 @@ uint32_t council_vouched_owners(const struct job *job)
     for (uint32_t i = 0; i < count; i++) {
         uint32_t first = 0;
         const struct slice owner = all[i].owner;
-        while (all[first].owner.size != owner.size || memcmp(all[first].owner.data, owner.data, owner.size) != 0) first++;
+        while (all[first].owner.size != owner.size || memcmp(all[first].owner.data, owner.data, owner.size) != 0)
+            first++;
         owners += first == i;
     }
     return owners;
@@ -262,7 +264,7 @@ bool council_motion_after(const struct job *job, const struct core_hash *run, ui
                           struct council_motion *out)
 {
     static const enum council_act others[] = {COUNCIL_HONEST, COUNCIL_BACK,     COUNCIL_END,
- COUNCIL_ROUNDS, COUNCIL_DEADLINE, COUNCIL_VOUCH};
+                                              COUNCIL_ROUNDS, COUNCIL_DEADLINE, COUNCIL_VOUCH};
     const struct council *c = job->own;
     const struct council_item *start = c->is_public ? next_adopted(c, COUNCIL_START, run, 0) : NULL;
     if (!start) return false;
@@ -275,7 +277,10 @@ bool council_motion_after(const struct job *job, const struct core_hash *run, ui
     }
     if (!first) return false;
     const struct council_proposal *p = &first->what;
-    *out = (struct council_motion){
-        .act = first == start ? COUNCIL_VOUCH : p->act, .serial = first->closed, .value = p->value, .leaves = p->member, .joins = p->joins};
+    *out = (struct council_motion){.act = first == start ? COUNCIL_VOUCH : p->act,
+                                   .serial = first->closed,
+                                   .value = p->value,
+                                   .leaves = p->member,
+                                   .joins = p->joins};
     return true;
 }

@@ -224,7 +224,8 @@ void follow_print_plan(const struct output *out, const json_t *plan)
            time_s > 0 ? ", for " : "", time_s > 0 ? text_seconds(time, time_s) : "");
     const bool fixed = field_number(plan, "epochs", 0) > 0;
     if (expected_s > 0)
-        printf("time       about %s%s\n", text_seconds(time, expected_s), fixed || field_true(plan, "blank") ? "" : ", less if it learns faster");
+        printf("time       about %s%s\n", text_seconds(time, expected_s),
+               fixed || field_true(plan, "blank") ? "" : ", less if it learns faster");
     print_reading(plan);
     print_rows(plan);
     print_line(plan);

@@ -354,7 +354,8 @@ static bool is_over(const struct crowd *c)
     for (uint32_t i = 0; i < CROWD_SEATS; i++) {
         const struct crowd_peer *p = c->peers[i];
         const bool is_steward = public_steward_index(&crowd_head(c)->stewards, &p->key.id) < CROWD_STEWARDS;
-        if (is_steward && !p->is_liar && !p->has_left && (!p->job || steward_status(p->job).wait != STEWARD_IS_IDLE)) return false;
+        const bool must_end = is_steward && !p->is_liar && !p->has_left;
+        if (must_end && (!p->job || steward_status(p->job).wait != STEWARD_IS_IDLE)) return false;
     }
     return true;
 }

@@ -16,7 +16,7 @@ enum {
     SLOW_DOWN = 1500,
     STEWARD_LINE = 125000,
     MIRROR_LAG_MS = 20000,
-    KEPT_MOST = 200000000,  // bytes of a corpus
+    KEPT_MOST = 200000000,     // bytes of a corpus
     SILENT_SOURCE_MS = 10000,  // until a fetch gives up on a linked source that sends nothing
     STEWARD_TRAIN_MS = 200000,
     SUM_MS = 10000,
@@ -117,7 +117,8 @@ static void drop_old(struct crowd *c, struct crowd_peer *p, uint64_t round)
         }
     }
     p->dropped_round = round;
-    while (p->shard_from < p->shard_end && data_shards_last_round(spec_shards(&c->spec.training), p->shard_from) < round)
+    while (p->shard_from < p->shard_end &&
+           data_shards_last_round(spec_shards(&c->spec.training), p->shard_from) < round)
         p->shard_from++;
     for (uint32_t i = 0; p->role == CROWD_STEWARD && i < c->object_count; i++) {
         struct crowd_object *o = c->objects[i];
@@ -285,7 +286,8 @@ static uint64_t train_unit(struct crowd *c, struct crowd_peer *p, struct crowd_t
 {
     if (t->work.unit >= m->units) crowd_fail(c, "peer %u trains a unit that its round lacks", p->index);
     t->result.result = crowd_true_result(m, t->work.unit);
-    if (p->is_faulty && !t->work.is_on_processor) t->result.result.update = crowd_hash("fault", &t->result.result.update, p->index, 0);
+    if (p->is_faulty && !t->work.is_on_processor)
+        t->result.result.update = crowd_hash("fault", &t->result.result.update, p->index, 0);
     if (!t->work.is_replay) store_object(c, p, &t->result.result.update, CROWD_UPDATE, m->round);
     p->has_trained = true;
     return end_task(t, CORE_ERR_OK, p->job ? STEWARD_TRAIN_MS + crowd_chance(c, 20000) : p->train_ms);

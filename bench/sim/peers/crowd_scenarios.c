@@ -223,7 +223,6 @@ const struct crowd_scenario crowd_scenarios[] = {
     {"restart", 0, 42, 0, 16, CROWD_COPIES, .sealed = restart_sealed, .ended = all_opened_end},
     {"rest", 0, 42, 0, 20, CROWD_COPIES, .sealed = rest_sealed, .ended = all_opened_end},
     {"empty", 2, 0, 0, 12, CROWD_COPIES, .has_faults = true},
-    {"full", 0, 28, 4400, 11, CROWD_COPIES, .attack = CROWD_TAKES_PLACES, .round_began = full_round,
-     .ended = full_end},
+    {"full", 0, 28, 4400, 11, CROWD_COPIES, .attack = CROWD_TAKES_PLACES, .round_began = full_round, .ended = full_end},
     {0},
 };

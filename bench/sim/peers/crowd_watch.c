@@ -230,7 +230,8 @@ static void check_state(struct crowd *c, const struct public_manifest *m)
     if (w.size > c->report->state_bytes_most) c->report->state_bytes_most = w.size;
     const uint32_t claims_most = (PUBLIC_LATE_ROUNDS + 1) * PUBLIC_PLACES + 2 * PUBLIC_CASE_CLAIMS * s->case_count;
     if (w.size > PUBLIC_STATE_LIMIT || s->guest_count > PUBLIC_GUESTS_MAX || s->claim_count > claims_most ||
-        s->case_count > PUBLIC_CHALLENGES_MOST + (m->rules ? m->model.units : 0) + (PUBLIC_LATE_ROUNDS + 1) * PUBLIC_UNITS_MAX)
+        s->case_count >
+            PUBLIC_CHALLENGES_MOST + (m->rules ? m->model.units : 0) + (PUBLIC_LATE_ROUNDS + 1) * PUBLIC_UNITS_MAX)
         crowd_fail(c, "the state of round %llu is beyond its bounds", number(m->round));
     for (uint32_t i = 0; i < s->guest_count; i++) {
         const struct crowd_peer *p = crowd_peer_find(c, &s->guests[i].id);

@@ -77,7 +77,7 @@ struct crowd_peer {
     struct crowd_task *tasks;              // work in progress
     uint64_t line_ms, stewards_line_ms;    // until when it sends objects to guests, and to stewards
     bool has_inputs, was_excluded;
-    uint64_t sent_bytes;  // in this round
+    uint64_t sent_bytes;        // in this round
     struct crowd_copy *copies;  // malloc'd; by round, from `first_round` on
     uint64_t first_round, copy_count;
     // ---- a steward ----

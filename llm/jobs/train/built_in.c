@@ -151,7 +151,7 @@ const struct run_trainer built_in_trainer = {
     .sparse_gain = SPARSE_AHEAD,
     .fields = RUN_FIELD_BIT(FIELD_MODEL) | RUN_FIELD_BIT(FIELD_RETENTION) | RUN_FIELD_BIT(FIELD_PACKED) |
               RUN_FIELD_BIT(FIELD_EPOCHS) | RUN_FIELD_BIT(FIELD_MUON) | RUN_FIELD_BIT(FIELD_BLANK) |
- RUN_FIELD_BIT(FIELD_DATA_SHARDS),
+              RUN_FIELD_BIT(FIELD_DATA_SHARDS),
     .main_field = FIELD_MODEL,
     .write_field = built_in_write_field,
     .read_field = built_in_read_field,

@@ -150,7 +150,8 @@ static enum core_err read_muon(struct reader *r, struct run_spec *spec)
     struct hyper_parameters *h = &spec->hyper;
     h->muon_factor = read_f32(r);
     h->muon_beta = read_f32(r);
-    const bool is_in_range = h->muon_factor > 0 && h->muon_factor <= FACTOR_MOST && h->muon_beta > 0 && h->muon_beta < 1;
+    const bool is_in_range =
+        h->muon_factor > 0 && h->muon_factor <= FACTOR_MOST && h->muon_beta > 0 && h->muon_beta < 1;
     const bool fits = spec_profile(spec) == HIP_PROFILE_REPRO_INT8 && !spec_model(spec)->adapter.rank;
     return is_in_range && fits && !h->carry_state ? CORE_ERR_OK : CORE_ERR_MALFORMED;
 }

@@ -31,7 +31,8 @@ enum core_err merged_open(struct merged *out, const struct model_base *base, con
         out->config = described(trained);
         return CORE_ERR_OK;
     }
-    if (!params && model_base_is_blank(base)) return error_text_say(why, CORE_ERR_USAGE, "the model has no weights yet");
+    if (!params && model_base_is_blank(base))
+        return error_text_say(why, CORE_ERR_USAGE, "the model has no weights yet");
     out->config = *model_base_config(base);
     if (!params || trained->adapter.rank) out->weights = model_base_weights(base);
     enum core_err err = params ? model_base_fits(base, trained, why) : CORE_ERR_OK;

@@ -46,8 +46,8 @@ uint64_t base_models_size(struct base_models *all, const struct core_hash *root)
 CORE_MUST_USE enum core_err base_tokenizer(struct base_models *all, struct base *base, const struct tokenizer **out,
                                            char *why);
 
-// A run's parameters before its first step: drawn from the seed, or all weights of the pretrained model that it trains as a
-// whole. `params`: its elements. Errors as base_hold.
+// A run's parameters before its first step: drawn from the seed, or all weights of the pretrained model that it trains
+// as a whole. `params`: its elements. Errors as base_hold.
 CORE_MUST_USE enum core_err base_first_params(struct base_models *all, const struct run_spec *spec, float *params,
                                               char *why);
 

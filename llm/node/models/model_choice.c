@@ -46,7 +46,8 @@ static bool is_of_others(const struct runs *runs, uint32_t at)
 {
     struct local_run *const *items = runs->items;
     const struct run_spec *spec = &items[at]->spec;
-    if (!items[at]->has_spec || !run_spec_pretrained(spec) || id_equal(&spec->creator, &runs->self->key.id)) return false;
+    if (!items[at]->has_spec || !run_spec_pretrained(spec) || id_equal(&spec->creator, &runs->self->key.id))
+        return false;
     if (models_has(runs->models, &spec->base)) return false;
     for (uint32_t i = 0; i < at; i++)
         if (items[i]->has_spec && items[i]->spec.has_base && hash_equal(&items[i]->spec.base, &spec->base))

@@ -44,8 +44,8 @@ void run_text_release(struct run_text *text)
 }
 
 // Takes over the mapped bytes, even on an error.
-static enum core_err hold(struct slice bytes, const uint64_t sizes[2], const struct model_config *config,
-                          bool has_list, struct run_text *out)
+static enum core_err hold(struct slice bytes, const uint64_t sizes[2], const struct model_config *config, bool has_list,
+                          struct run_text *out)
 {
     struct text_held *held = calloc(1, sizeof *held);
     *out = (struct run_text){0};

@@ -113,7 +113,7 @@ bool runs_text_share(struct runs *runs, const struct run_spec *spec, struct run_
 {
     const struct core_hash *dataset = &spec->dataset;
     const uint32_t unit = data_token_size(spec_model(spec));
-    if (hash_is_zero(dataset)) return false;  // texts that stay on this peer are separate for each run
+    if (hash_is_zero(dataset)) return false;     // texts that stay on this peer are separate for each run
     if (spec_shards(spec)->count) return false;  // it keeps a round's text, which follows from the run's seed
     for (uint32_t i = 0; i < runs->count; i++) {
         const struct local_run *r = runs->items[i];

@@ -117,7 +117,7 @@ struct public_run_hooks {
     bool (*fits)(void *own, const char *text);                            // as run_fits, if the text fits no other run
     void (*answer)(void *own, struct session *s, enum public_verb verb);  // for a request whose `run` fits
     void (*list)(void *own, json_t *runs);
-    bool (*is_leased)(void *own, const struct core_hash *object);  // a public run uses it
+    bool (*is_leased)(void *own, const struct core_hash *object);                            // a public run uses it
     bool (*prepare)(void *own, struct session *s, struct slice description, bool is_first);  // as in node/voted_runs.h
 };
 

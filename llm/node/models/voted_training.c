@@ -97,5 +97,5 @@ const struct voted_runs voted_training = {.kind = &train_kind,
                                           .public_rounds = count_rounds,
                                           .public_motion_serial = public_motion_serial,
                                           .public_is_void = public_is_void,
- .public_may_change = public_may_change,
- .public_prepare = public_prepare};
+                                          .public_may_change = public_may_change,
+                                          .public_prepare = public_prepare};

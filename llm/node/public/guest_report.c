@@ -58,7 +58,8 @@ static void write_downloads(const struct guest_part *g, const struct guest_statu
     if (!run || !run->input_bytes) return;
     const struct run_spec *t = &s->spec->training;
     snprintf(out, SENTENCE_SIZE, "%s once, and then %s a round; it sends up to %s a round",
-             amount(a, run->input_bytes + public_model_bytes(t), "B"), amount(b, public_step_size(t) + (uint64_t)spec_shards(t)->stride * (DATA_SHARD_BYTES >> 16), "B"),
+             amount(a, run->input_bytes + public_model_bytes(t), "B"),
+             amount(b, public_step_size(t) + data_shards_round_bytes(spec_shards(t)), "B"),
              amount(c, g->stewards.count * tensors_parameters(spec_model(t)), "B"));
 }
 
@@ -68,7 +69,8 @@ static void write_needs(const struct guest_part *g, const struct guest_status *s
     const struct public_run *run = run_of(g, s);
     if (!run || !run->input_bytes) return;
     const struct run_spec *t = &s->spec->training;
-    const double operations = 1e9 * compute_gflop(spec_model(t), t->hyper.inner_steps), seconds = public_deadline_ms(s->spec, s->head) / 1e3;
+    const double operations = 1e9 * compute_gflop(spec_model(t), t->hyper.inner_steps),
+                 seconds = public_deadline_ms(s->spec, s->head) / 1e3;
     snprintf(out, SENTENCE_SIZE, "%s of memory, %s of disk, and a unit within %g s, which takes at least %s",
              amount(a, public_memory_bytes(t, false), "B"), amount(b, run->input_bytes + public_disk_bytes(t), "B"),
              seconds, amount(c, seconds > 0 ? (uint64_t)(operations / seconds) : 0, "FLOP/s"));
@@ -106,8 +108,10 @@ static const char *const delays[PUBLIC_DELAYS] = {
 
 static const char *cause_of_pause(const struct guest_status *s)
 {
-    if (s->head && s->head->stage == PUBLIC_SETTLING) return "the training is over, and the stewards check its last rounds";
-    return s->missed ? "waiting for the next round, since this one's deadline has passed" : "waiting for the next round";
+    if (s->head && s->head->stage == PUBLIC_SETTLING)
+        return "the training is over, and the stewards check its last rounds";
+    return s->missed ? "waiting for the next round, since this one's deadline has passed"
+                     : "waiting for the next round";
 }
 
 static void write_activity(const struct guest_part *g, const struct guest_status *s, char out[SENTENCE_SIZE])
@@ -220,7 +224,8 @@ void guest_report_changes(struct guest_part *g)
     struct runtime *rt = g->runs->parts->rt;
     const uint64_t round = s.head ? s.head->round : 0;
     // Steps and bytes change all the time.
-    const bool goes_on = s.activity == g->told.activity && s.delay == g->told.delay && round == g->told.round && rt->now_ms < g->told.next_ms;
+    const bool goes_on = s.activity == g->told.activity && s.delay == g->told.delay && round == g->told.round &&
+                         rt->now_ms < g->told.next_ms;
     const bool is_quiet = goes_on || (s.activity == GUEST_WAITS_FOR_ROUND && !s.head);
     for (uint32_t i = 0; i < GUEST_SENTENCES; i++) {
         char text[SENTENCE_SIZE] = "";
@@ -260,10 +265,10 @@ json_t *guest_report_json(const struct guest_part *g)
         if (text[0]) json_object_set_new(texts, sentences[i].name, json_path(text));
     }
     static const char *const causes[PUBLIC_DELAYS] = {NULL, "lacks_data", "lacks_quorum", "work_fails"};
-    return json_pack("{s:s?, s:s, s:i, s:i, s:o, s:s, s:s?, s:o, s:I, s:i, s:o, s:o}", "delay", causes[s.delay], "activity", activities[s.activity],
-                     "stewards", (int)g->stewards.count, "linked", (int)s.linked, "run",
-                     s.spec ? json_hash(&s.run) : json_null(), "standing", public_standing_name(s.standing), "outcome",
-                     public_outcome_name(s.outcome), "outcome_round",
+    return json_pack("{s:s?, s:s, s:i, s:i, s:o, s:s, s:s?, s:o, s:I, s:i, s:o, s:o}", "delay", causes[s.delay],
+                     "activity", activities[s.activity], "stewards", (int)g->stewards.count, "linked", (int)s.linked,
+                     "run", s.spec ? json_hash(&s.run) : json_null(), "standing", public_standing_name(s.standing),
+                     "outcome", public_outcome_name(s.outcome), "outcome_round",
                      s.outcome ? json_integer((json_int_t)((s.outcome_round + 1) & INT64_MAX)) : json_null(), "credit",
                      (json_int_t)(s.credit & INT64_MAX), "missed", (int)s.missed, "unit_s",
                      run && run->unit_us ? json_number((double)run->unit_us / 1e6) : json_null(), "texts", texts);

@@ -303,7 +303,8 @@ static json_t *public_json(const struct public_view *v)
     json_t *guests = guest_counts_json(v);
     put(guests, "ready", count_json(ready));
     put(guests, "vouched", count_json(head ? head->vouched : 0));
-    return json_pack("{s:b, s:b, s:s?, s:s?, s:i, s:i, s:o, s:b, s:i, s:o, s:o}", "vouched_only", head && head->is_vouched_only, "warms_up", head && head->warm_up, "stage",
+    return json_pack("{s:b, s:b, s:s?, s:s?, s:i, s:i, s:o, s:b, s:i, s:o, s:o}", "vouched_only",
+                     head && head->is_vouched_only, "warms_up", head && head->warm_up, "stage",
                      head ? public_stage_name(head->stage) : NULL, "ending",
                      head && head->stage != PUBLIC_TRAINING ? public_ending_name(head->ending) : NULL, "honest",
                      (int)honest, "units", (int)units, "wrong_chance", json_number(MIN(chance, 1)), "places_full",

@@ -289,7 +289,8 @@ static bool start_mirror(struct public_task *t)
     const bool has_time = t->fetch.is_once ? t->mirror_until_ms > 0 : now_ms < t->mirror_until_ms;
     if (!all->mirrors.count || t->fetch.only || !has_time) return false;
     for (; all->mirror_worker_count < 2; all->mirror_worker_count++)
-        if (worker_start(&all->mirror_workers[all->mirror_worker_count], "mirror", &t->parts->rt->inbox, NULL, NULL, NULL))
+        if (worker_start(&all->mirror_workers[all->mirror_worker_count], "mirror", &t->parts->rt->inbox, NULL, NULL,
+                         NULL))
             return false;
     t->mirror = (struct mirror_fetch){.store = t->parts->store,
                                       .mirrors = all->mirrors,

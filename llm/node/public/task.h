@@ -2,8 +2,8 @@
 // names the function that goes on after it. Loop's thread, but for the stages' `step`.
 //
 //   ON_LOOP --public_task_on, _on_device--> ON_THREAD --> ON_LOOP
-//   ON_LOOP --public_task_fetch--> [ON_THREAD, while a mirror delivers -->] [QUEUED, while all transfers are in use -->]
-//           FETCHES --> ON_LOOP
+//   ON_LOOP --public_task_fetch--> [ON_THREAD, while a mirror delivers -->]
+//           [QUEUED, while all transfers are in use -->] FETCHES --> ON_LOOP
 //   ON_LOOP --public_task_line_up--> BEHIND --the earlier task of its kind has ended--> ON_LOOP
 //   ON_LOOP --public_task_end, or a stage's error--> answered and freed
 //
@@ -54,8 +54,8 @@ struct public_task {
     // ---- work_model.c ----
     struct public_model wanted, from, to;  // the model of `work.round`, and those before and after a step
     struct core_hash step_root;
-    uint32_t rounds;              // public_rounds of that round
-    uint64_t position, end;       // of the shards that are left to fetch
+    uint32_t rounds;         // public_rounds of that round
+    uint64_t position, end;  // of the shards that are left to fetch
     public_stage *with_shards;
     uint64_t most_steps;
     bool has_tried_whole, is_unstored;

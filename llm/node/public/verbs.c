@@ -144,7 +144,8 @@ static bool is_leased(void *own, const struct core_hash *object)
     return lease_book_has(&((struct public_runs *)own)->book, object);
 }
 
-const struct public_run_hooks public_run_hooks = {.fits = fits, .answer = answer, .list = list, .is_leased = is_leased, .prepare = vote_inputs_prepare};
+const struct public_run_hooks public_run_hooks = {
+    .fits = fits, .answer = answer, .list = list, .is_leased = is_leased, .prepare = vote_inputs_prepare};
 
 // ---- reports ----
 

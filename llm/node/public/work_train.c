@@ -29,7 +29,7 @@ static enum core_err train(struct public_task *t, struct compute *compute)
     const struct public_unit unit = {.spec = &t->run->spec,
                                      .model = &t->wanted,
                                      .rounds = t->rounds,
- .round = t->work.round,
+                                     .round = t->work.round,
                                      .unit = t->work.unit,
                                      .params = t->model->params,
                                      .data = &t->text.data,
@@ -43,7 +43,7 @@ static enum core_err train(struct public_task *t, struct compute *compute)
     if (pretends) steps.hurried = &never;
     struct train_result trained;
     err = pretends ? inner_steps_pretend(&steps, self->fault_step_ms, &trained)
-                                       : inner_steps_take(&steps, compute, &trained);
+                   : inner_steps_take(&steps, compute, &trained);
     if (err) return err;
     if (self->fault_slow) sleep(3);
     if (self->fault_update && !t->work.is_replay) inner_steps_spoil(&steps);

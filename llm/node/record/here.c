@@ -93,8 +93,7 @@ static void look_at(void *context, const char *name, const char *kind, uint64_t 
     struct snapshot_head head;
     if (s->err || round < s->here->from_round) return;
     const bool params = run_file_has_params(kind);
-    if (params && !snapshot_peek(s->here->home, name, &head) && spoken_of(s, &head.params_hash, false))
-    {
+    if (params && !snapshot_peek(s->here->home, name, &head) && spoken_of(s, &head.params_hash, false)) {
         add(s, &head.params_hash, RECORD_PARAMS, name);
         add_shards(s, round);
     }

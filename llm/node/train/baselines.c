@@ -58,7 +58,7 @@ static void ngram_done(struct worker_job *job)
 
 void work_baselines(struct work_parts *p, struct local_run *run)
 {
-    if (run->spec.has_base) return;     // its tokens aren't bytes
+    if (run->spec.has_base) return;  // its tokens aren't bytes
     if (spec_shards(&run->spec)->count) return;
     if (run->spec.own_text[0]) return;  // each peer has its own text, with other values
     if (run->baselines_asked || run->has_baselines || run->text.state != RUN_TEXT_READY) return;

@@ -50,16 +50,16 @@ json_t *plan_json(const struct local_run *run)
     return json_pack(
         "{s:{s:o, s:o, s:o, s:s, s:I, s:I, s:s, s:I, s:I, s:i, s:i, s:i, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:i, s:o, "
         "s:b, s:b}}",
-        "plan", "run", hash_is_zero(&run->id) ? json_null() : json_hash(&run->id), "data", hash_is_zero(&spec->dataset) ? json_null() : json_hash(&spec->dataset),
-        "private", spec->own_text[0] ? json_string(spec->own_text) : json_null(), "data_name", run->data_name, "bytes",
-        (json_int_t)size, "held_out_bytes", (json_int_t)held, "model",
-        spec_model(spec)->name, "parameters", (json_int_t)tensors_parameters(spec_model(spec)), "memory_bytes",
-        (json_int_t)memory_of(spec), "rounds", (int)spec->rounds, "inner_steps", (int)spec->hyper.inner_steps, "peers",
-        (int)spec->member_count, "baselines", baselines_json(run), "left_out", json_null(), "older", json_null(),
-        "time_s", spec->time_ms ? json_number((double)spec->time_ms / 1000) : json_null(), "base",
-        spec->has_base ? json_hash(&spec->base) : json_null(), "tokens", (json_int_t)(size / token),
-        "held_out_tokens", (json_int_t)(held / token), "may_lie",
-        (int)ledger_liars(spec->fault_model, spec->member_count), "sent_bytes",
+        "plan", "run", hash_is_zero(&run->id) ? json_null() : json_hash(&run->id), "data",
+        hash_is_zero(&spec->dataset) ? json_null() : json_hash(&spec->dataset), "private",
+        spec->own_text[0] ? json_string(spec->own_text) : json_null(), "data_name", run->data_name, "bytes",
+        (json_int_t)size, "held_out_bytes", (json_int_t)held, "model", spec_model(spec)->name, "parameters",
+        (json_int_t)tensors_parameters(spec_model(spec)), "memory_bytes", (json_int_t)memory_of(spec), "rounds",
+        (int)spec->rounds, "inner_steps", (int)spec->hyper.inner_steps, "peers", (int)spec->member_count, "baselines",
+        baselines_json(run), "left_out", json_null(), "older", json_null(), "time_s",
+        spec->time_ms ? json_number((double)spec->time_ms / 1000) : json_null(), "base",
+        spec->has_base ? json_hash(&spec->base) : json_null(), "tokens", (json_int_t)(size / token), "held_out_tokens",
+        (json_int_t)(held / token), "may_lie", (int)ledger_liars(spec->fault_model, spec->member_count), "sent_bytes",
         lies ? json_integer((json_int_t)line_sent(spec, spec->member_count)) : json_null(), "adapter",
         spec_model(spec)->adapter.rank > 0, "retention", spec_retention(spec)->general > 0);
 }

@@ -19,7 +19,8 @@ void plan_reading_add(json_t *fields, const struct train_plan *plan, const struc
                       const struct dataset *data, uint64_t lesson_tokens, double expected_s)
 {
     const double context = spec_model(spec)->context, readers = spec->own_text[0] ? 1 : spec->member_count;
-    const uint64_t known = spec_shards(spec)->count ? spec_shards(spec)->bytes / data_token_size(spec_model(spec)) : lesson_tokens;
+    const uint64_t known =
+        spec_shards(spec)->count ? spec_shards(spec)->bytes / data_token_size(spec_model(spec)) : lesson_tokens;
     const double once = known ? (double)known : (double)data_windows(data, spec_model(spec)) * context;
     double read = (double)spec->rounds * spec->hyper.inner_steps * (double)run_spec_weight(spec) * readers;
     if (spec_retention(spec)->general) read -= read / spec_retention(spec)->period;

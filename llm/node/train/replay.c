@@ -29,7 +29,7 @@ struct replay {
     bool waiting;    // for a transfer
     bool computing;  // on a device: `task.run` belongs to the loop, the fields below to the thread
     bool cancelled;
-    bool fetched[REPLAY_STAGES];  // fetched into the store, to be removed again
+    bool fetched[REPLAY_STAGES];                          // fetched into the store, to be removed again
     struct core_hash data_shards[DATA_SHARDS_WIDTH_MAX];  // the same
     uint32_t data_shard_count;
     struct core_hash run;

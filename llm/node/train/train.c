@@ -216,7 +216,8 @@ static void train_done(struct worker_job *job)
     }
     residual_fetch_end(&j->residual);
     if (run && j->device_job.device) run->device = j->device_job.device;
-    if (job->err == CORE_ERR_NO_MEMORY && run && j->device_job.device) compute_why(&j->device_job.device->compute, run->trouble);
+    if (job->err == CORE_ERR_NO_MEMORY && run && j->device_job.device)
+        compute_why(&j->device_job.device->compute, run->trouble);
     if (!job->err && !j->work.audit) job->err = update_shards_put(p, &j->spec, &j->work, &j->shards, &j->result);
     if (!job->err && run && !j->work.audit) {
         char name[RUN_FILE_NAME];
@@ -355,7 +356,8 @@ void work_train_start(struct work_parts *p, struct local_run *run, const struct 
     }
     struct snapshot *from = runs_snapshot(run, w->round, &w->params_hash);
     if (from && !w->fresh && !from->inner) from = NULL;
-    if (!from && run_spec_is_large(&run->spec)) runs_snapshots_release(run);  // there is room for one round's parameters
+    if (!from && run_spec_is_large(&run->spec))
+        runs_snapshots_release(run);  // there is room for one round's parameters
     if (from)
         j->from = snapshot_hold(from);
     else if (!runs_snapshot_file(p->runs, &run->id, w->round, &w->params_hash, j->from_name)) {

@@ -73,7 +73,8 @@ static bool read_model(struct work_parts *p, struct session *s, const struct tra
             return train_adapter_read(s, r, &theirs, spec);
         }
         if (!preset) {
-            session_fail(s, CORE_ERR_USAGE, "give small, baby, 135m, 360m, 1b, a model file, or a model of `mycel model ls`",
+            session_fail(s, CORE_ERR_USAGE,
+                         "give small, baby, 135m, 360m, 1b, a model file, or a model of `mycel model ls`",
                          "model '%s' not found", name);
             return false;
         }
@@ -215,8 +216,9 @@ static bool read_length(struct work_parts *p, struct session *s, const struct tr
         return false;
     }
     spec->time_ms = (uint64_t)(time_s * 1000);
-    double rounds = time_s > 0 ? rounds_in(p->devices, spec, time_s)
-                               : train_number(r->rounds, run_spec_pretrained(spec) ? DEFAULT_TUNING_ROUNDS : DEFAULT_ROUNDS),
+    double rounds = time_s > 0
+                        ? rounds_in(p->devices, spec, time_s)
+                        : train_number(r->rounds, run_spec_pretrained(spec) ? DEFAULT_TUNING_ROUNDS : DEFAULT_ROUNDS),
            deadline_s = train_number(r->deadline_s, patience_s(spec));
     if (rounds < 1 || rounds > 1e6 || deadline_s < 0 || deadline_s > 86400) {
         session_fail(s, CORE_ERR_USAGE, "give 1 to 1000000 rounds, and a deadline of 0 to 86400 s",

@@ -156,7 +156,7 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
                                 .own_measures = !train_given(r->val_every),
                                 .windows = windows < RUN_VAL_WINDOWS ? windows : RUN_VAL_WINDOWS,
                                 .may_shard = !r->old_method && !spec->epochs.count,
- .packs = run_spec_pretrained(spec) && (!r->old_method || spec->epochs.count),
+                                .packs = run_spec_pretrained(spec) && (!r->old_method || spec->epochs.count),
                                 .own_length = own_length,
                                 .ends_early = own_length && !r->seed_given,
                                 .given = {.rate = train_given(r->inner_rate), .outer = outer_given(r)}};
@@ -205,8 +205,8 @@ enum core_err train_plan_fit(struct train_plan *plan, const struct train_data *t
     if (spec_shards(spec)->count) {
         const uint64_t readers = plan->readers ? plan->readers : spec->member_count;
         spec->by_learned = false;
-        data_shards_plan(spec_shards(spec), readers * spec->hyper.inner_steps * run_spec_weight(spec) *
-                                                data_token_size(spec_model(spec)));
+        data_shards_plan(spec_shards(spec),
+                         readers * spec->hyper.inner_steps * run_spec_weight(spec) * data_token_size(spec_model(spec)));
     }
     if (spec->epochs.count) return fit_epochs(plan, data_windows(data, spec_model(spec)), spec);
     if (!plan->own_length || !text->lesson_parts.bytes) return CORE_ERR_OK;

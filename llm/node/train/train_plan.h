@@ -4,8 +4,8 @@
 //
 // A user who sets a seed expects the same parameters as from every release. So a seed rules out whatever depends on the
 // machines' speed (audits, batch sizes by speed, fewer steps, an early end). Unless the user asks to keep the defaults,
-// it also rules out the methods of later releases: lessons (their steps, rate and tokens), general answers, packed rows,
-// Muon, shards, and the profiles lesson-q8 and repro-int8.
+// it also rules out the methods of later releases: lessons (their steps, rate and tokens), general answers, packed
+// rows, Muon, shards, and the profiles lesson-q8 and repro-int8.
 #ifndef LLM_NODE_TRAIN_TRAIN_PLAN_H
 #define LLM_NODE_TRAIN_TRAIN_PLAN_H
 

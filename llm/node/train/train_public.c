@@ -40,7 +40,8 @@ bool train_public_allows(const struct work_parts *p, struct session *s, const st
     if (!charter_is_public(&p->self->charter))
         return !train_given(r->honest) || refuse(s, "leave --honest out, or found a mesh by `mycel init NAME --public`",
                                                  "this mesh is private, so it has no guests");
-    if (!r->propose && !r->dry_run) return refuse(s, "add --propose", "in a public mesh, only a quorum of stewards starts a run");
+    if (!r->propose && !r->dry_run)
+        return refuse(s, "add --propose", "in a public mesh, only a quorum of stewards starts a run");
     if (!is_count(r->honest, 0))
         return refuse(s, "give --honest N, from 0 to 4096; 0 if only vouched guests are to count",
                       train_given(r->honest)
@@ -81,7 +82,8 @@ static uint32_t count_vouched(const struct work_parts *p)
     return council_vouched_owners(council_of(p->protocol->peer));
 }
 
-bool train_public_plan(const struct work_parts *p, struct session *s, const struct train_request *r, struct run_spec *spec, struct train_plan *plan)
+bool train_public_plan(const struct work_parts *p, struct session *s, const struct train_request *r,
+                       struct run_spec *spec, struct train_plan *plan)
 {
     enum hip_profile profile;
     if (!hip_profile_of(&spec->kernel_spec, &profile) || !hip_profile_replays(profile))
@@ -98,8 +100,8 @@ bool train_public_plan(const struct work_parts *p, struct session *s, const stru
     spec->hurries = spec->judged_by_voters = spec->audits_each_trainer = plan->follows_line = false;
     spec->audit_rate = spec->windows_most = 0;
     const struct public_spec copied = {.copies = train_count(r->copies, 0)};
-    plan->readers = MAX(public_units(&copied, spec->rounds, train_count(r->honest, 0)),
-                        public_vouched_units(count_vouched(p)));
+    plan->readers =
+        MAX(public_units(&copied, spec->rounds, train_count(r->honest, 0)), public_vouched_units(count_vouched(p)));
     if (!plan->given.outer) public_plan_outer(spec);
     plan->given.outer = true;
     const char *why = public_training_refusal(spec);
@@ -128,7 +130,8 @@ static enum core_err store_block_key(struct work_parts *p, struct public_spec *s
 {
     const struct core_hash key = public_block_key(&p->self->key, spec->training.created_ms);
     pthread_mutex_lock(&p->store->mutex);
-    enum core_err err = object_put(p->store->store, &(struct slice){key.bytes, sizeof key.bytes}, 1, &spec->block_key_object);
+    enum core_err err =
+        object_put(p->store->store, &(struct slice){key.bytes, sizeof key.bytes}, 1, &spec->block_key_object);
     if (!err) err = object_pin(p->store->store, &spec->block_key_object);
     pthread_mutex_unlock(&p->store->mutex);
     return err ? err : shared_store_sync(p->store);
@@ -160,7 +163,8 @@ enum core_err train_public_propose(struct work_parts *p, struct session *s, cons
     if (!err)
         session_end(s, 0,
                     json_pack("{s:o, s:o, s:i, s:o}", "proposal", json_hash(&id), "run", json_hash(&run), "quorum",
-                              (int)public_quorum(&spec->stewards), "plan", public_plan_json(spec, NULL, count_vouched(p))));
+                              (int)public_quorum(&spec->stewards), "plan",
+                              public_plan_json(spec, NULL, count_vouched(p))));
     free(spec);
     return err;
 }

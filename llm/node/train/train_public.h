@@ -14,10 +14,10 @@ bool train_public_allows(const struct work_parts *p, struct session *s, const st
 const struct run_spec *train_public_parent(const struct work_parts *p, struct session *s, const struct train_request *r,
                                            struct run_spec *spec);
 // Changes an ordinary run's plan so that every unit is the same work on every machine. False: the session has failed.
-bool train_public_plan(const struct work_parts *p, struct session *s, const struct train_request *r, struct run_spec *spec,
-                       struct train_plan *plan);
-// Puts the run to the stewards' vote, unless the request is a dry run, and ends the session with its plan. Errors of drivers_propose, with details in
-// `why` (CONFIG_WHY_SIZE bytes).
+bool train_public_plan(const struct work_parts *p, struct session *s, const struct train_request *r,
+                       struct run_spec *spec, struct train_plan *plan);
+// Puts the run to the stewards' vote, unless the request is a dry run, and ends the session with its plan. Errors of
+// drivers_propose, with details in `why` (CONFIG_WHY_SIZE bytes).
 CORE_MUST_USE enum core_err train_public_propose(struct work_parts *p, struct session *s, const struct train_request *r,
                                                  const struct run_spec *training, char *why);
 

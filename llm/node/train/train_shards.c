@@ -24,8 +24,8 @@ static enum core_err put_parts(struct shared_store *store, const struct slice *p
     return err;
 }
 
-static enum core_err put_shards(const struct train_data *d, struct shared_store *store, const struct data_shards *shards,
-                                int fd, struct writer *list)
+static enum core_err put_shards(const struct train_data *d, struct shared_store *store,
+                                const struct data_shards *shards, int fd, struct writer *list)
 {
     enum core_err err = CORE_ERR_OK;
     for (uint32_t i = 0; i < shards->count && !err; i++) {
@@ -45,7 +45,7 @@ enum core_err train_shards_make(struct train_data *d, struct shared_store *store
 {
     const struct dataset *data = &d->text.data;
     struct data_shards *shards = spec_shards(spec);
-    // A tenth of a large text would be wasted, so the rest of that is trained on. Its file has it before the held-out end.
+    // A tenth of a large text would be wasted, so only its end is held out.
     const uint64_t held = MIN(data->held_out_size, DATA_SHARDS_HELD_OUT);
     const uint64_t spare = has_held_out ? 0 : data->held_out_size - held;
     shards->bytes = (data->train_size + spare) / sizeof(uint32_t) * sizeof(uint32_t);

@@ -51,14 +51,15 @@ void train_test_begin(const struct train_test *t, const struct home *home, struc
     const struct run_spec *spec = &run->spec;
     if (!t->rows) return;
     // A new model has random weights, which answer nothing.
-    run->test = (struct run_test){.stage = run_spec_pretrained(spec) || spec->continues ? RUN_TEST_BEFORE : RUN_TEST_AFTER,
-                                  .at_home = spec->own_text[0],
-                                  .rows = t->count,
-                                  .in_data = t->in_data,
-                                  .before = RUN_TEST_UNKNOWN,
-                                  .right = RUN_TEST_UNKNOWN,
-                                  .unfit = RUN_TEST_UNKNOWN,
-                                  .round = RUN_TEST_UNKNOWN};
+    run->test =
+        (struct run_test){.stage = run_spec_pretrained(spec) || spec->continues ? RUN_TEST_BEFORE : RUN_TEST_AFTER,
+                          .at_home = spec->own_text[0],
+                          .rows = t->count,
+                          .in_data = t->in_data,
+                          .before = RUN_TEST_UNKNOWN,
+                          .right = RUN_TEST_UNKNOWN,
+                          .unfit = RUN_TEST_UNKNOWN,
+                          .round = RUN_TEST_UNKNOWN};
     const enum core_err err = run_test_write_rows(home, &run->id, (struct slice){t->rows, t->size});
     if (err) {
         run->test.stage = RUN_TEST_OVER;

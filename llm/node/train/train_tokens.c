@@ -204,7 +204,8 @@ static enum core_err map_documents(struct train_data *d, struct shared_store *st
 enum core_err train_data_context(struct base_models *bases, const struct run_spec *spec, char *why)
 {
     struct base *base = NULL;
-    if (!run_spec_pretrained(spec) || base_hold(bases, &spec->base, &base, why)) return CORE_ERR_OK;  // other members have it
+    if (!run_spec_pretrained(spec) || base_hold(bases, &spec->base, &base, why))
+        return CORE_ERR_OK;  // other members have it
     const uint32_t most = model_base_config(base->model)->context;
     base_release(bases, base);
     if (spec_model(spec)->context <= most) return CORE_ERR_OK;

@@ -155,8 +155,8 @@ static enum core_err keep_shards(struct exporter *e)
     const struct data_shards *shards = spec_shards(training);
     const uint64_t round = e->reader.head.round;
     const bool is_mirror = e->follows && e->reader.head.stage != PUBLIC_FINISHED;
-    const uint64_t end = is_mirror ? data_shards_end(shards, round + 1)
-                                   : data_shards_first(shards, round - (round > 0)) + shards->width;
+    const uint64_t end =
+        is_mirror ? data_shards_end(shards, round + 1) : data_shards_first(shards, round - (round > 0)) + shards->width;
     if (!shards->count) return CORE_ERR_OK;
     enum core_err err = e->data.size ? CORE_ERR_OK : get_object(e, &training->dataset, PUBLIC_OBJECT_DATA, &e->data);
     const struct slice list = {e->data.data, DATA_SHARDS_HEAD + (size_t)shards->count * CORE_HASH_SIZE};
@@ -351,7 +351,8 @@ static void announce(const struct exporter *e)
     const double data = e->log->train_bytes > 0 ? (double)e->log->train_bytes : 0;
     const double stored = e->keeps_objects ? models + data : 0;
     const double kept_rounds = e->appender.edge.count / (double)PUBLIC_PHASES;
-    record_follow_note_disk(&e->draft, public_rounds(&r->spec, &r->head), round, stored, kept_rounds ? stored + kept_rounds * round : 0);
+    record_follow_note_disk(&e->draft, public_rounds(&r->spec, &r->head), round, stored,
+                            kept_rounds ? stored + kept_rounds * round : 0);
 }
 
 static void report_end(const struct exporter *e)

@@ -56,8 +56,7 @@ static void print_guests(const json_t *public)
     else if (field_number(public, "units", 0) > 1)
         public_line_print(stdout, "chance",
                           "at most %.2g that this round sums a wrong unit, if %.0f of them are honest",
-                          field_number(public, "wrong_chance", 0),
-                          field_number(guests, "ready", 0));
+                          field_number(public, "wrong_chance", 0), field_number(guests, "ready", 0));
     const json_t *stewards = json_object_get(public, "stewards");
     for (size_t i = 0; i < json_array_size(stewards); i++) {
         const json_t *differs = json_object_get(json_array_get(stewards, i), "differs");

@@ -30,8 +30,8 @@
 enum { MODEL_FILE_MAX = 16 << 10 };
 
 struct order {
-    int file;       // texts of --data, --held-out and --test, concatenated in an unnamed file; -1: none
-    bool language;  // for a model of tokens: the daemon makes tokens of documents
+    int file;                 // texts of --data, --held-out and --test, concatenated in an unnamed file; -1: none
+    bool language;            // for a model of tokens: the daemon makes tokens of documents
     struct writer tokenizer;  // of a new model, as a GGUF file; it ends `file`
     struct train_data data;
     json_t *request;
@@ -268,8 +268,11 @@ static int set_numbers(struct call *call, json_t *request)
     if (args_has(args, "targets")) put(request, "targets", json_string(args_text(args, "targets", "")));
     if (args_has(args, "profile")) put(request, "profile", json_string(args_text(args, "profile", "")));
     if (args_has(args, "dry-run")) put(request, "dry_run", json_true());
-    static const char *const texts[][2] = {
-        {"optimizer", "optimizer"}, {"name", "name"}, {"source", "source"}, {"licence", "licence"}, {"brought-by", "brought_by"}};
+    static const char *const texts[][2] = {{"optimizer", "optimizer"},
+                                           {"name", "name"},
+                                           {"source", "source"},
+                                           {"licence", "licence"},
+                                           {"brought-by", "brought_by"}};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         if (args_has(args, texts[i][0])) put(request, texts[i][1], text_of_name(args_text(args, texts[i][0], "")));
     json_t *asks = json_array();
@@ -394,8 +397,9 @@ static int append_tokenizer(struct call *call, struct order *order)
 {
     if (order->file < 0) order->file = memfd_create("tokenizer", MFD_CLOEXEC);
     const off_t end = order->file < 0 ? -1 : lseek(order->file, 0, SEEK_END);
-    const enum core_err err = end < 0 ? core_error_from_errno(errno)
-                                      : file_write(order->file, (struct slice){order->tokenizer.data, order->tokenizer.size});
+    const enum core_err err =
+        end < 0 ? core_error_from_errno(errno)
+                : file_write(order->file, (struct slice){order->tokenizer.data, order->tokenizer.size});
     put(order->request, "tokenizer_from", json_integer(end));
     if (!err) return 0;
     output_error(&call->out, core_error_name(err), "cannot pass the tokenizer on: %s", core_error_text(err));

@@ -44,7 +44,8 @@ void record_certificates_name(const struct tlog_tile *bundle, char out[RECORD_FI
 // ---- files ----
 
 // A follower replaces these with each round, so they are opened under the folder's lock.
-static const char *const replaced_files[] = {RECORD_LATEST, RECORD_LATEST_INDEX, RECORD_OUTER, RECORD_OUTER_INDEX, RECORD_MODEL, RECORD_PAGE};
+static const char *const replaced_files[] = {RECORD_LATEST,      RECORD_LATEST_INDEX, RECORD_OUTER,
+                                             RECORD_OUTER_INDEX, RECORD_MODEL,        RECORD_PAGE};
 enum { REPLACED_FILES = sizeof replaced_files / sizeof *replaced_files };
 
 void record_file_free(struct slice file)
@@ -491,7 +492,8 @@ enum core_err record_folder_take_object(struct record_folder *f, const struct co
     return err;
 }
 
-enum core_err record_folder_latest(struct record_folder *f, const char *name, const struct core_hash *root, struct slice *bytes)
+enum core_err record_folder_latest(struct record_folder *f, const char *name, const struct core_hash *root,
+                                   struct slice *bytes)
 {
     struct object_index index;
     const enum core_err err = check_object(f, name, root, &index, bytes);

@@ -215,8 +215,8 @@ enum core_err record_write_object(struct record_writer *w, const struct core_has
     return write_object(w, name, root, parts, count);
 }
 
-enum core_err record_write_latest(struct record_writer *w, const char *name, const struct core_hash *root, const struct slice *parts,
-                                  uint32_t count)
+enum core_err record_write_latest(struct record_writer *w, const char *name, const struct core_hash *root,
+                                  const struct slice *parts, uint32_t count)
 {
     return write_object(w, name, root, parts, count);
 }

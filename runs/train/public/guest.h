@@ -55,7 +55,7 @@ struct guest_status {
     enum guest_activity activity;
     enum public_delay delay;
     struct core_hash mirrors;  // as in a GUEST_NOTICE
-    uint32_t linked;  // stewards
+    uint32_t linked;           // stewards
     struct core_hash run;
     const struct public_spec *spec;      // NULL: no run is known
     const struct public_manifest *head;  // NULL: not known yet

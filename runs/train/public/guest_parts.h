@@ -27,8 +27,8 @@ struct guest_run {
     uint64_t round;  // the latest that enough stewards have announced, with ..
     struct core_hash head_hash;
     struct guest_manifest manifests[GUEST_MANIFESTS];  // by round, as a ring
-    uint64_t round_ms;           // when it learned of that round
-    uint64_t train_ms, unit_ms;  // when its latest unit began, and how long the last one took
+    uint64_t round_ms;                                 // when it learned of that round
+    uint64_t train_ms, unit_ms;                        // when its latest unit began, and how long the last one took
     uint64_t pull_ms;
     uint32_t pulls;
     bool has_standing;  // `standing` holds for `round`

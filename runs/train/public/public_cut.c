@@ -66,7 +66,8 @@ static const struct public_motion *agreed_motion(const struct cut *c)
     for (uint32_t i = 0; i < c->reports->count; i++) {
         const struct public_motion *motion = &c->reports->items[i].motion;
         uint32_t same = 0;
-        for (uint32_t k = 0; k < c->reports->count; k++) same += public_motion_equal(motion, &c->reports->items[k].motion);
+        for (uint32_t k = 0; k < c->reports->count; k++)
+            same += public_motion_equal(motion, &c->reports->items[k].motion);
         if (motion->kind && motion->serial > c->opener->motion_serial && same >= c->witnesses) return motion;
     }
     return NULL;

@@ -74,9 +74,9 @@ enum public_motion_kind {
 };
 struct public_motion {
     enum public_motion_kind kind;
-    uint64_t serial;               // the council's height at which it closed
-    uint64_t value;                // the number that it sets; GO_BACK: the first round that becomes void
-    struct core_id leaves, joins;  // REPLACE
+    uint64_t serial;                // the council's height at which it closed
+    uint64_t value;                 // the number that it sets; GO_BACK: the first round that becomes void
+    struct core_id leaves, joins;   // REPLACE
     struct public_vouches vouches;  // SET_VOUCHES: all that hold from now on
 };
 

@@ -76,7 +76,8 @@ static uint32_t find_applicants(const struct public_round *round, struct applica
         uint8_t bytes[CORE_HASH_SIZE + CORE_ID_SIZE];
         memcpy(bytes, round->lot.bytes, CORE_HASH_SIZE);
         memcpy(bytes + CORE_HASH_SIZE, guest->id.bytes, CORE_ID_SIZE);
-        applicants[count++] = (struct applicant){hash_bytes(bytes, sizeof bytes), guest, public_owner_of(round->state, &guest->id) != 0};
+        applicants[count++] =
+            (struct applicant){hash_bytes(bytes, sizeof bytes), guest, public_owner_of(round->state, &guest->id) != 0};
     }
     qsort(applicants, count, sizeof *applicants, by_lot);
     return count;

@@ -134,7 +134,8 @@ enum core_err public_reports_decode(struct slice value, const struct public_mani
         struct public_report *report = &reports->items[i];
         err = public_report_decode(report->bytes, report);
         if (err) return err;
-        const bool fits = report->height == height && hash_equal(&report->run, &opener->run) && report->rules == opener->rules;
+        const bool fits =
+            report->height == height && hash_equal(&report->run, &opener->run) && report->rules == opener->rules;
         const bool ascends = !i || id_compare(&report[-1].steward, &report->steward) < 0;
         if (!fits || !ascends || public_steward_index(stewards, &report->steward) == stewards->count)
             return CORE_ERR_MALFORMED;

@@ -10,13 +10,13 @@ enum {
     PUBLIC_STEWARDS_LEAST = 4,
     PUBLIC_STEWARDS_MAX = 16,
     PUBLIC_UNITS_MAX = 64,
-    PUBLIC_STEWARDS_UNIT = 0,  // the unit that the stewards compute themselves, and guests on trial with them
-    PUBLIC_PLACES = 4096,      // counted guests
-    PUBLIC_BLOCK_PLACES = 4,   // counted guests of one address block
-    PUBLIC_VOUCHED_MAX = 64,   // guests
+    PUBLIC_STEWARDS_UNIT = 0,   // the unit that the stewards compute themselves, and guests on trial with them
+    PUBLIC_PLACES = 4096,       // counted guests
+    PUBLIC_BLOCK_PLACES = 4,    // counted guests of one address block
+    PUBLIC_VOUCHED_MAX = 64,    // guests
     PUBLIC_VOUCHED_COPIES = 3,  // vouched guests for each unit that they confirm
-    PUBLIC_SAMPLE_ROUNDS = 2,  // a steward replays one of their units in one of so many rounds
-    PUBLIC_LATE_ROUNDS = 4,    // rounds after its own in which a seal can be opened
+    PUBLIC_SAMPLE_ROUNDS = 2,   // a steward replays one of their units in one of so many rounds
+    PUBLIC_LATE_ROUNDS = 4,     // rounds after its own in which a seal can be opened
     PUBLIC_WAIT_LEAST_MS = 100,
     PUBLIC_DAY_MS = 86400000,
 };

@@ -66,8 +66,8 @@ struct steward_status {
     uint32_t linked, sealed;  // guests that are linked to this peer, and that have sent it a seal in this round
     bool is_replaying;
     const struct steward_difference *differences;  // by index among the head's stewards
-    enum core_err err;  // of the last work that keeps failing, with ..
-    const char *why;    // .. its details
+    enum core_err err;                             // of the last work that keeps failing, with ..
+    const char *why;                               // .. its details
 };
 struct steward_status steward_status(const struct job *job);
 // The decided manifests. Each call of it ends the life of chain_decision's bytes.

@@ -269,7 +269,8 @@ enum core_err steward_take_note(struct steward *s, const struct core_id *from, c
     const enum core_err err =
         bytes.size > PUBLIC_REPORT_LIMIT ? CORE_ERR_TOO_LARGE : public_report_decode(bytes, &report);
     if (err) return err;
-    if (!id_equal(&report.steward, from) || !hash_equal(&report.run, &s->job->run) || report.rules != s->spec.rules) return CORE_ERR_MALFORMED;
+    if (!id_equal(&report.steward, from) || !hash_equal(&report.run, &s->job->run) || report.rules != s->spec.rules)
+        return CORE_ERR_MALFORMED;
     if (report.height <= colleague->report.height) return CORE_ERR_OK;
     keep_report(colleague, &report, bytes);
     for (const struct public_verdict *v = report.results; v < report.results + report.result_count; v++)

@@ -166,7 +166,8 @@ static void draw_sample(struct steward *s)
     struct public_manifest opener;
     uint64_t units = s->head.counted & ~bit(PUBLIC_STEWARDS_UNIT);
     if (!units || !steward_manifest_at(s, s->head.round - 1, &opener) || !opener.is_vouched_only) return;
-    const struct core_sig secret = sign_make(s->job->options->key, "mycel sample v1", s->head_hash.bytes, CORE_HASH_SIZE);
+    const struct core_sig secret =
+        sign_make(s->job->options->key, "mycel sample v1", s->head_hash.bytes, CORE_HASH_SIZE);
     struct reader r = reader_over(secret.bytes, sizeof secret.bytes);
     const uint64_t count = (uint64_t)__builtin_popcountll(units);
     const uint64_t drawn = read_u64(&r) % (PUBLIC_SAMPLE_ROUNDS * count);

@@ -282,7 +282,8 @@ static bool is_due(const struct asking *a, const struct run_status *status, bool
 static bool lacks_first(const struct asking *a)
 {
     const struct run_spec *spec = &a->run->spec;
-    return run_spec_pretrained(spec) && !spec->continues && a->looked && (!a->run->asked || any_answer(first_answers(a), true));
+    const bool is_first_tuning = run_spec_pretrained(spec) && !spec->continues;
+    return is_first_tuning && a->looked && (!a->run->asked || any_answer(first_answers(a), true));
 }
 
 static void drop(struct asking **at)
