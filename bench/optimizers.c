@@ -51,10 +51,11 @@ static enum core_err compare(struct bench *b, const struct setting *s, struct be
                              const struct bench_base *base)
 {
     const uint64_t seed = bench_seed(b) ? bench_seed(b) : 1;
-    const struct hyper_parameters muon_hyper = hyper_of_muon(&base->config);
+    struct hyper_parameters muon_hyper = hyper_of_muon(&base->config);
     struct hyper_parameters adamw_hyper = hyper_defaults();
     struct outcome muon;
     struct outcome adamw;
+    hyper_outer_of_muon(&muon_hyper, s->trainers);
     hyper_outer_carries(&adamw_hyper);
     enum core_err err = train(r, base, seed, s->steps * SHARE_PERCENT / 100, &muon_hyper, &muon);
     if (!err) err = train(r, base, seed, s->steps, &adamw_hyper, &adamw);

@@ -90,9 +90,17 @@ struct hyper_parameters hyper_of_muon(const struct model_config *config)
     hyper.final_fraction = 0.02f;
     hyper.muon_factor = 0.6f;
     hyper.muon_beta = 0.8f;
-    hyper.outer_rate = 0.5f;
-    hyper.outer_momentum = 0.7f;
+    hyper_outer_of_muon(&hyper, 1);
     return hyper;
+}
+
+// Trainers' orthogonal updates partly cancel in their mean. A rate of 1.3 is already unstable.
+void hyper_outer_of_muon(struct hyper_parameters *hyper, uint32_t trainers)
+{
+    static const float steps[][2] = {{0.5f, 0.7f}, {0.65f, 0.65f}, {0.8f, 0.6f}, {0.95f, 0.55f}};
+    const int doublings = (trainers >= 2) + (trainers >= 4) + (trainers >= 8);
+    hyper->outer_rate = steps[doublings][0];
+    hyper->outer_momentum = steps[doublings][1];
 }
 
 void hyper_outer_carries(struct hyper_parameters *hyper)

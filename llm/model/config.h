@@ -241,8 +241,10 @@ struct hyper_parameters hyper_defaults(void);
 // FILE`.
 struct hyper_parameters hyper_of_adapter(void);
 
-// Defaults for runs from nothing with Muon, the outer step included; measured with `mycel bench optimizers`.
+// Defaults for runs from nothing with Muon, and their outer step for so many trainers. `mycel bench optimizers` measures
+// them with one trainer and with eight.
 struct hyper_parameters hyper_of_muon(const struct model_config *config);
+void hyper_outer_of_muon(struct hyper_parameters *hyper, uint32_t trainers);
 
 // Sets the outer step for runs whose trainers keep no moments: outer momentum replaces them, with the same gain.
 void hyper_outer_carries(struct hyper_parameters *hyper);

@@ -21,9 +21,9 @@ struct scale {
     uint8_t shift, peak;
 };
 
-// A new model takes DiLoCo's values, which `mycel bench units` confirms. A pretrained one is near its goal and
-// overshoots sooner. As in a private run with epochs, many updates carry it twice as far as their mean, and one update
-// as far as itself.
+// With AdamW, a new model takes DiLoCo's values, which `mycel bench units` confirms. A pretrained one is near its goal
+// and overshoots sooner. As in a private run with epochs, many updates carry it twice as far as their mean, and one
+// update as far as itself.
 void public_plan_outer(struct run_spec *training)
 {
     training->hyper.outer_rate = run_spec_pretrained(training) ? 1 : 0.7f;

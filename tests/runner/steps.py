@@ -131,6 +131,8 @@ STEPS = [
     *(Step(f"sim-public/{first}", DEEP, CORE, 20,
            f"{SIM} public --guests 100 --cheats 300 --seed {first} --seeds 100", BUILT)
       for first in (1, 101)),
+    *(Step(f"sim-public-{name}", DEEP, CORE, 4, f"{SIM} public --scenario {name} --seeds 200", BUILT)
+      for name in ("slow", "stall", "vouched")),
     Step("sim-public-large", DEEP, CORE, 20, f"{SIM} public --seeds 3", BUILT),
     Step("sim-life", DEEP, CORE, 20, f"{SIM} life --count {size(2000, 100000)}", BUILT),
     Step("sim-audits", DEEP, CORE, 20, f"{SIM} audits {size('--jobs 1', '--jobs 2 --full')}", BUILT),

@@ -148,7 +148,7 @@ static const struct flag sim_public_flags[] = {
     {"cheats", 0, FLAG_NUMBER, "N", "false keys (the scenario's)", false},
     {"liars", 0, FLAG_NUMBER, "N", "lying stewards, at most 2 (the scenario's)", false},
     {"rounds", 0, FLAG_COUNT, "N", "outer steps (the scenario's)", false},
-    {"copies", 0, FLAG_COUNT, "N", "honest guests for each unit (the scenario's)", false},
+    {"copies", 0, FLAG_NUMBER, "N", "honest guests a unit; 0: by the risk (scenario's)", false},
     {"compare", 0, FLAG_SWITCH, NULL, "also run without the attack, or else with 16 guests", false},
     {"seed", 0, FLAG_SEED, "N", "seed; it determines the whole history " USUAL(SEED), false},
     {"seeds", 0, FLAG_COUNT, "N", "number of seeds, from --seed on " USUAL(SIM_SEEDS), false},

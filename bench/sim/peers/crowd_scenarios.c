@@ -206,7 +206,7 @@ static void differs_end(struct crowd *c)
 }
 
 const struct crowd_scenario crowd_scenarios[] = {
-    {"attack", 2, 1000, 3000, 40, CROWD_COPIES, .has_faults = true, .has_turnover = true},
+    {"attack", 2, 1000, 3000, 40, 0, .has_faults = true, .has_turnover = true},
     {"2.0", 2, 60, 180, 40, 3, .has_faults = true, .has_turnover = true, .has_rules_of_2_0 = true},
     {"slow", 2, 60, 180, 20, 0, .has_faults = true, .has_slow_lines = true},
     {"stall", 2, 60, 180, 20, 0, .mirror = 3},

@@ -111,6 +111,16 @@ static void plan_epochs_outer(struct run_spec *spec)
     spec->hyper.outer_momentum = 1 - 1 / sqrtf((float)(spec->member_count < 4 ? spec->member_count : 4));
 }
 
+static void plan_outer(const struct train_request *r, struct run_spec *spec)
+{
+    if (train_plan_has_muon(r, spec))
+        hyper_outer_of_muon(&spec->hyper, spec->member_count);
+    else if (spec->epochs.count)
+        plan_epochs_outer(spec);
+    else
+        hyper_outer_carries(&spec->hyper);
+}
+
 static void plan_rounds(const struct planning *p, struct budget most)
 {
     const struct train_request *r = p->r;
@@ -118,8 +128,7 @@ static void plan_rounds(const struct planning *p, struct budget most)
     spec->hyper.carry_state = false;
     spec->hyper.residual_decay = 0;
     // The mesh's own momentum, which all members have, replaces the effect of inner moments.
-    if (!outer_given(r) && !train_plan_has_muon(r, spec)) hyper_outer_carries(&spec->hyper);
-    if (!outer_given(r) && spec->epochs.count) plan_epochs_outer(spec);
+    if (!outer_given(r)) plan_outer(r, spec);
     spec->ramp = schedule_ramp_steps(spec->hyper.inner_steps);
     // The held-out loss is measured as often as a tenth of the time allows.
     const struct budget looks = budget_plan(spec, p->plan->asks, most);

@@ -11,7 +11,7 @@ from harness import World, case, equal, expect
 COVERS = ("runs/train/public", "bench/sim/peers")
 MAIN_CASES = ()
 GATE_CASES = ("simulated_public_runs_survive_their_rare_events",)
-SCRIPTED = ("motions", "proof", "away", "faulty", "restart", "rest", "empty")
+SCRIPTED = ("motions", "proof", "away", "faulty", "restart", "rest", "empty", "differs", "vouched")
 
 
 def simulate(world: World, words: str) -> dict[str, Any]:
@@ -31,9 +31,9 @@ def wrong_units_agree_with_the_formula(world: World, words: str) -> None:
 
 @case
 def a_simulated_attack_gets_no_refuted_unit_in(world: World) -> None:
-    """At 14 copies no wrong unit is summed. At 3, late openings refute some, and their number fits the formula."""
+    """With the usual copies no wrong unit is summed. At 3, late openings refute some, and their number fits the formula."""
     run = simulate(world, "--guests 100 --cheats 300 --seeds 2")["run"]
-    equal(run["wrong_units"], 0, "wrong units at 14 copies")
+    equal(run["wrong_units"], 0, "wrong units with the usual copies")
     expect(
         run["excluded"] > 0 and run["units"] > 2 * run["rounds"], f"cheats are caught, and guests' units count: {run}"
     )
@@ -52,7 +52,7 @@ def simulated_public_runs_survive_their_rare_events(world: World) -> None:
 @case
 def simulated_public_runs_hold_for_many_seeds(world: World) -> None:
     """Twelve more seeds of each scenario, a run whose places are all taken, and the formula over ten seeds."""
-    for scenario in ("thin", *SCRIPTED):
+    for scenario in ("thin", "2.0", "slow", "stall", *SCRIPTED):
         simulate(world, f"--scenario {scenario} --seed 2 --seeds 12")
     simulate(world, "--scenario full")
     wrong_units_agree_with_the_formula(world, "--seeds 10")
@@ -66,3 +66,10 @@ def a_guest_among_a_thousand_moves_few_more_bytes(world: World) -> None:
     equal((many["guests"], few["guests"]), (1000, 16), "guests")
     expect(many["units"] > 40 * many["rounds"], f"most rounds have all units: {many}")
     expect(135e6 <= many["guest_bytes_mean"] <= 1.5 * few["guest_bytes_mean"], f"a guest's bytes in a round: {report}")
+
+
+@case
+def a_mirror_takes_the_crowd_off_the_stewards(world: World) -> None:
+    """A steward's upload among 200 guests is at most twice that among 20."""
+    few, many = (simulate(world, f"--scenario mirror --guests {count}")["run"] for count in (20, 200))
+    expect(0 < many["steward_bytes_mean"] <= 2 * few["steward_bytes_mean"], f"among 20 and 200: {few}, {many}")
