@@ -284,6 +284,7 @@ static enum core_err update_params(struct trainer *t, const struct hyper_paramet
         .correct1 = (float)(1 / schedule_bias_correction(hyper->beta1, adam_step)),
         .correct2 = (float)(1 / schedule_bias_correction(hyper->beta2, adam_step)),
     };
+    args.v = t->v;  // without room for Muon's matrices, so that a processor needs no memory for the rest
     for (uint32_t i = 0, last; i < count; i = last) {
         struct tensor first = tensors_at(&t->config, i);
         uint64_t end = t->elements;
@@ -296,10 +297,11 @@ static enum core_err update_params(struct trainer *t, const struct hyper_paramet
         args.params = t->params + first.offset;
         args.grads = t->grads + first.offset;
         args.m = t->m + first.offset;
-        args.v = t->v + first.offset;
         args.count = end - first.offset;
         args.keep = first.decays ? 1.0f - rate * hyper->weight_decay : 1.0f;
-        if (!is_muons(t, hyper, &first)) hip_adamw(t->stream, &args);
+        if (is_muons(t, hyper, &first)) continue;
+        hip_adamw(t->stream, &args);
+        args.v += args.count;
     }
     if (!(hyper->muon_factor > 0)) return CORE_ERR_OK;
     check(t->muon);
@@ -357,17 +359,15 @@ static enum core_err take_step(struct trainer *t, const struct train_task *task,
     return err;
 }
 
-// Muon has no second moments, so a processor needs no memory for their pages.
-static void zero_second_moments(struct trainer *t, const struct hyper_parameters *hyper)
+// At least as many as update_params uses.
+static uint64_t count_second_moments(const struct trainer *t, const struct hyper_parameters *hyper)
 {
-    uint64_t from = 0;
+    uint64_t count = t->elements;
     for (uint32_t i = 0; i < tensors_count(&t->config); i++) {
         const struct tensor tensor = tensors_at(&t->config, i);
-        if (!is_muons(t, hyper, &tensor)) continue;
-        if (from < tensor.offset) hip_zero(t->stream, t->v + from, (tensor.offset - from) * sizeof(float));
-        from = tensor.offset + tensor.count;
+        if (is_muons(t, hyper, &tensor)) count -= tensor.count;
     }
-    hip_zero(t->stream, t->v + from, (t->elements - from) * sizeof(float));
+    return count;
 }
 
 // Moments and residual on the device; NULL: no moments, and the residual isn't read.
@@ -376,7 +376,7 @@ static void give_state(struct trainer *t, const struct hyper_parameters *hyper, 
     const size_t bytes = t->elements * sizeof(float);
     if (!state) {
         hip_zero(t->stream, t->m, bytes);
-        zero_second_moments(t, hyper);
+        hip_zero(t->stream, t->v, count_second_moments(t, hyper) * sizeof(float));
         return;
     }
     check(state->elements == t->elements);

@@ -119,7 +119,7 @@ bool council_public_read(struct council_part *c, struct session *s, struct counc
 CORE_MUST_USE enum core_err council_public_may_start(const struct council_part *c, const struct council_proposal *p);
 
 // ---- council_guests.c: vouches and mirrors ----
-bool council_guests_read(struct session *s, struct council_proposal *p);  // as council_public_read
+bool council_guests_read(const struct council_part *c, struct session *s, struct council_proposal *p);  // the same
 void council_guests_about(json_t *o, const struct council_proposal *p);
 
 // ---- council_roster.c ----

@@ -7,8 +7,11 @@
 #include "core/mirrors.h"
 #include "node/control/control_server.h"
 #include "node/council/council.h"
+#include "node/home/self.h"
 
 enum { ENTRY_SIZE = COUNCIL_OWNER_MAX + 2 * CORE_ID_SIZE + 2, LIST_MOST = 3584 };
+
+#define ASK_GUEST "ask each guest for the `id` that `status --json` prints there"
 
 // OWNER=ID, or with `withdraws` an ID alone. The owner's name stays in `entry`.
 static bool read_vouch(const char *entry, bool withdraws, struct council_vouch *vouch)
@@ -21,7 +24,15 @@ static bool read_vouch(const char *entry, bool withdraws, struct council_vouch *
            hex_decode(vouch->guest.bytes, CORE_ID_SIZE, equals ? equals + 1 : entry);
 }
 
-static bool read_vouches(struct session *s, const char *text, struct council_proposal *p)
+// Why an entry can't follow those in `earlier`; NULL: it can.
+static const char *find_fault(const struct council_part *c, struct reader earlier, const struct council_vouch *vouch)
+{
+    for (struct council_vouch other; council_vouch_next(&earlier, &other);)
+        if (id_equal(&other.guest, &vouch->guest)) return "repeats a guest";
+    return roster_has(&c->self->revoked.roster, &vouch->guest) ? "names a steward" : NULL;
+}
+
+static bool read_vouches(const struct council_part *c, struct session *s, const char *text, struct council_proposal *p)
 {
     static uint8_t bytes[COUNCIL_VOUCHED_MAX * (CORE_ID_SIZE + 4 + COUNCIL_OWNER_MAX)];
     struct writer w = writer_over(bytes, sizeof bytes);
@@ -32,9 +43,14 @@ static bool read_vouches(struct session *s, const char *text, struct council_pro
         const size_t size = strcspn(text, ",");
         (void)snprintf(entry, sizeof entry, "%.*s", (int)size, text);
         if (count == COUNCIL_VOUCHED_MAX || !read_vouch(entry, withdraws, &vouch)) {
-            session_fail(s, CORE_ERR_USAGE, "`mycel status --json` shows a guest its id",
+            session_fail(s, CORE_ERR_USAGE, ASK_GUEST,
                          "expected %s with all 64 digits, at most %d separated by commas; entry %u isn't that",
                          withdraws ? "ID" : "OWNER=ID", COUNCIL_VOUCHED_MAX, count + 1);
+            return false;
+        }
+        const char *fault = find_fault(c, reader_over(bytes, w.size), &vouch);
+        if (fault) {
+            session_fail(s, CORE_ERR_USAGE, ASK_GUEST, "entry %u %s", count + 1, fault);
             return false;
         }
         council_vouch_write(&w, &vouch);
@@ -60,11 +76,11 @@ static bool read_mirrors(struct session *s, const char *text, struct council_pro
     return false;
 }
 
-bool council_guests_read(struct session *s, struct council_proposal *p)
+bool council_guests_read(const struct council_part *c, struct session *s, struct council_proposal *p)
 {
     const char *text = session_text(s, "of");
     if (!text || session_text(s, "to")) text = "";
-    return p->act == COUNCIL_VOUCH ? read_vouches(s, text, p) : read_mirrors(s, text, p);
+    return p->act == COUNCIL_VOUCH ? read_vouches(c, s, text, p) : read_mirrors(s, text, p);
 }
 
 void council_guests_about(json_t *o, const struct council_proposal *p)

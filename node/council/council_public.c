@@ -305,7 +305,7 @@ bool council_public_read(struct council_part *c, struct session *s, struct counc
     case COUNCIL_ROUNDS:
     case COUNCIL_DEADLINE: return read_length(c, s, p);
     case COUNCIL_VOUCH:
-    case COUNCIL_MIRRORS: return council_guests_read(s, p);
+    case COUNCIL_MIRRORS: return council_guests_read(c, s, p);
     default:
         session_fail(s, CORE_ERR_REFUSED, "`mycel help council propose` lists what its stewards can propose",
                      "a public mesh doesn't vote on '%s'", session_text(s, "act"));

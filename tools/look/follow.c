@@ -62,7 +62,8 @@ static void print_seed(const json_t *off)
                                            {"general", "protecting general answers"},
                                            {"packing", "packing rows"},
                                            {"lesson-q8", "the faster profile lesson-q8"},
-                                           {"repro-int8", "the faster profile repro-int8"}};
+                                           {"repro-int8", "the faster profile repro-int8"},
+                                           {"muon", "the optimizer Muon"}};
     char text[512] = "turned off ";
     const json_t *name;
     size_t i, size = strlen(text);

@@ -139,7 +139,8 @@ static void add_losses(const struct public_view *v, json_t *run)
 static void add_pace(const struct public_view *v, json_t *run)
 {
     const struct public_manifest *head = v->head;
-    const uint32_t total = public_rounds(v->spec, head), steps = head ? head->model.trained : 0;
+    const uint32_t steps = head ? head->model.trained : 0;
+    const uint32_t total = MAX(public_rounds(v->spec, head), steps);  // a vote may have set fewer
     const bool trains = !head || head->stage == PUBLIC_TRAINING;
     const uint64_t round = head ? head->round : 0, since = round > PACE_ROUNDS ? round - PACE_ROUNDS : 1;
     double round_s = NAN, left_s = NAN, tokens_per_s = 0;

@@ -280,8 +280,9 @@ enum core_err serving_start(struct serving *all, const char *name, const struct 
         return refuse(why, CORE_ERR_USAGE, "`mycel model add FILE --name NAME` gives it another name",
                       "this model's name is a subcommand of `mycel serve`, so it can't be served");
     if (!models_find(all->models, name)) {
-        node_failure_set(why, "`mycel model ls` and `mycel runs` list them; only fine-tuned runs can be served",
-                         "model or run '%.64s' not found", name);
+        node_failure_set(
+            why, "`mycel model ls` and `mycel runs` list them; a new model's run needs `model export` and `model add`",
+            "model or run '%.64s' not found", name);
         return CORE_ERR_NOT_FOUND;
     }
     if (all->count == API_MODELS_MAX) {

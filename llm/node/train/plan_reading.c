@@ -7,8 +7,8 @@
 
 static json_t *seed_json(uint32_t off)
 {
-    static const char *const names[SEED_OFF_KINDS] = {"lesson", "general", "packing",   "lesson-q8",
-                                                      "timing", "fields",  "repro-int8"};
+    static const char *const names[SEED_OFF_KINDS] = {"lesson", "general", "packing",    "lesson-q8",
+                                                      "timing", "fields",  "repro-int8", "muon"};
     json_t *list = json_array();
     for (uint32_t i = 0; i < SEED_OFF_KINDS; i++)
         if (off >> i & 1) json_array_append_new(list, json_string(names[i]));

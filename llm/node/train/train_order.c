@@ -355,8 +355,13 @@ static bool read_profile(struct session *s, const struct train_request *r, struc
     }
     spec->kernel_spec = hip_spec_hash(profile);
     if (!r->optimizer || strcmp(r->optimizer, "adamw") == 0 || train_plan_has_muon(r, spec)) return true;
-    session_fail(s, CORE_ERR_USAGE, "give adamw, or leave --optimizer out", "%s",
-                 strcmp(r->optimizer, "muon") ? "unknown optimizer" : "Muon trains only new models, in repro-int8");
+    if (strcmp(r->optimizer, "muon") != 0)
+        session_fail(s, CORE_ERR_USAGE, "give muon or adamw", "unknown optimizer");
+    else if (run_spec_pretrained(spec))
+        session_fail(s, CORE_ERR_USAGE, "leave --optimizer out", "Muon trains only new models");
+    else
+        session_fail(s, CORE_ERR_USAGE, "give --profile repro-int8, or --optimizer adamw",
+                     "Muon needs the profile repro-int8, and %s chooses another", r->profile ? "--profile" : "--seed");
     return false;
 }
 

@@ -170,6 +170,7 @@ enum core_err train_plan_make(struct train_plan *plan, const struct train_reques
                                 .ends_early = own_length && !r->seed_given,
                                 .given = {.rate = train_given(r->inner_rate), .outer = outer_given(r)}};
     if (r->seed_given) plan->seed_off = SEED_OFF_TIMING | (general && !lesson ? SEED_OFF_GENERAL : 0);
+    if (r->old_method && !run_spec_pretrained(spec) && !r->optimizer) plan->seed_off |= SEED_OFF_MUON;
     if (r->old_fields) plan->seed_off |= SEED_OFF_FIELDS;
     if (run_spec_pretrained(spec) && !plan->packs) plan->seed_off |= SEED_OFF_PACKING;
     if (r->old_method && run_spec_pretrained(spec) && !spec->own_text[0]) plan->seed_off |= SEED_OFF_LESSON;

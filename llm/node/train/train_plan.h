@@ -26,8 +26,9 @@ enum seed_off {
     SEED_OFF_TIMING = 16,
     SEED_OFF_FIELDS = 32,
     SEED_OFF_INT8 = 64,
+    SEED_OFF_MUON = 128,
 };
-enum { SEED_OFF_KINDS = 7 };
+enum { SEED_OFF_KINDS = 8 };
 
 struct train_plan {
     bool lesson;        // the text's tokens are made as a lesson's (llm/model/text/lesson_parts.h)

@@ -20,30 +20,34 @@
 
 enum { TEXT_MAX = 128 << 20, WHY_SIZE = TRANSFER_WHY_SIZE };
 
-// Hugging Face's tokenizer.json and tokenizer_config.json, of which the second may be empty.
-static enum core_err convert(const struct slice texts[2], struct gguf_writer *out, char *why)
+// Only the first is needed. The others name the special tokens.
+enum { FILES = 3 };
+static const char *const files[FILES] = {"tokenizer.json", "tokenizer_config.json", "config.json"};
+
+static enum core_err convert(const struct slice texts[FILES], struct gguf_writer *out, char *why)
 {
     struct hf_tokenizer in = {0};
-    enum core_err err = json_read(&in.tokenizer, texts[0], "tokenizer.json", why);
-    if (!err && texts[1].size) err = json_read(&in.settings, texts[1], "tokenizer_config.json", why);
+    enum core_err err = json_read(&in.tokenizer, texts[0], files[0], why);
+    if (!err && texts[1].size) err = json_read(&in.settings, texts[1], files[1], why);
+    if (!err && texts[2].size) err = json_read(&in.config, texts[2], files[2], why);
     if (!err) err = hf_tokenizer_read(&in, hf_tokenizer_count(&in), out, why);
     json_decref(in.tokenizer);
     json_decref(in.settings);
+    json_decref(in.config);
     return err;
 }
 
 static enum core_err read_from_hub(struct call *call, const char *word, struct gguf_writer *out, char *why)
 {
-    static const char *const files[2] = {"tokenizer.json", "tokenizer_config.json"};
     struct hub_name name;
     struct transfer *transfer = NULL;
-    char *texts[2] = {0};
-    struct slice slices[2] = {{0}};
+    char *texts[FILES] = {0};
+    struct slice slices[FILES] = {{0}};
     if (!hub_name_read(word, &name)) return error_text_say(why, CORE_ERR_USAGE, "expected hf:OWNER/NAME");
     if (hub_is_offline())
         return error_text_say(why, CORE_ERR_UNREACHABLE, "HF_HUB_OFFLINE forbids asking the hub, so name a file");
     enum core_err err = transfer_open(&transfer, &call->out, why);
-    for (int i = 0; i < 2 && !err; i++) {
+    for (int i = 0; i < FILES && !err; i++) {
         char path[TRANSFER_URL_SIZE / 2];
         (void)snprintf(path, sizeof path, "%s/resolve/main/%s", name.repo, files[i]);
         err = transfer_text(transfer, path, TEXT_MAX, &texts[i], why);
@@ -51,8 +55,7 @@ static enum core_err read_from_hub(struct call *call, const char *word, struct g
         if (i && err == CORE_ERR_NOT_FOUND) err = CORE_ERR_OK;
     }
     if (!err) err = convert(slices, out, why);
-    free(texts[0]);
-    free(texts[1]);
+    for (int i = 0; i < FILES; i++) free(texts[i]);
     transfer_close(transfer);
     return err;
 }
@@ -75,7 +78,7 @@ static void join_beside(const char *beside, const char *name, char out[PATH_MAX]
 
 static enum core_err read_from_file(char path[PATH_MAX], struct gguf_writer *out, char *why)
 {
-    struct slice texts[2] = {{0}};
+    struct slice texts[FILES] = {{0}};
     struct stat st;
     char settings[PATH_MAX];
     if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
@@ -88,12 +91,14 @@ static enum core_err read_from_file(char path[PATH_MAX], struct gguf_writer *out
         if (!err) blank_put_tokenizer(keys, out);
         gguf_close(keys);
     } else {
-        join_beside(path, "tokenizer_config.json", settings);
-        err = map_file(settings, &texts[1]);
-        if (!err || err == CORE_ERR_NOT_FOUND) err = convert(texts, out, why);
+        for (int i = 1; i < FILES && !err; i++) {
+            join_beside(path, files[i], settings);
+            err = map_file(settings, &texts[i]);
+            if (err == CORE_ERR_NOT_FOUND) err = CORE_ERR_OK;
+        }
+        if (!err) err = convert(texts, out, why);
     }
-    record_file_free(texts[0]);
-    record_file_free(texts[1]);
+    for (int i = 0; i < FILES; i++) record_file_free(texts[i]);
     return err;
 }
 

@@ -65,7 +65,7 @@ bool steward_manifest_at(void *own, uint64_t round, struct public_manifest *out)
 
 bool steward_only_ends(const struct steward *s)
 {
-    return s->is_ended && !(s->has_inputs && s->has_block_key && s->head.round);
+    return s->is_ended && !(s->has_inputs && s->has_block_key && s->head.model.trained);
 }
 
 void steward_take_block_key(struct steward *s, const struct core_hash *key, struct outbox *out)

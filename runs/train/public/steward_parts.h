@@ -129,7 +129,7 @@ bool steward_request_ends(struct steward *s, struct public_request *request, con
 
 // Takes the key for address blocks, if that is one.
 void steward_take_block_key(struct steward *s, const struct core_hash *key, struct outbox *out);
-// A run that the council has ended before its first round, or before this steward got its inputs, needs only empty
+// A run that the council has ended before its first step, or before this steward got its inputs, needs only empty
 // rounds to take that vote.
 bool steward_only_ends(const struct steward *s);
 

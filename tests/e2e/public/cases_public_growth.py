@@ -57,6 +57,8 @@ def twelve_vouched_guests_count(world: World) -> None:
     alone = await_end(stewards[0], start(world, stewards, *pace, "--deadline", "1s", model=TINY_MODEL))
     guests = [guest(world, link_of(stewards[0]), f"g{k}", *AWAKE) for k in range(11)]
     guests.append(guest(world, link_of(stewards[0]), "cheat", *AWAKE, env={"MYCEL_FAULT": "cheat"}))
+    for wrong in ("a={0},b={0}".format(guests[0].json("status")["id"]), f"a={stewards[1].json('status')['id']}"):
+        stewards[0].run("council", "propose", "vouch", wrong, status=2)
     vouch(stewards, guests)
     run = start(world, stewards, *pace, "--deadline", "2s", model=TINY_MODEL)
     until(lambda: stewards[0].round(run) >= 20, "half of the rounds close", guard=400)
@@ -130,6 +132,7 @@ def a_run_ends_before_its_first_round(world: World) -> None:
     pace = ("--rounds", "1000", "--honest", "1", "--deadline", "1s")
     running, waiting = (start(world, stewards, *pace, "--name", name) for name in ("running", "waiting"))
     until(lambda: stewards[0].closed(waiting).get("state"), "the second run is adopted")
+    decide(stewards, "rounds", waiting, "2000")
     decide(stewards, "end", waiting)
     equal(sum(r["counted"] for r in await_end(stewards[0], waiting, "cancelled")["history"]), 0, "its summed units")
     equal(stewards[0].closed(running)["state"], "running", "the other run")

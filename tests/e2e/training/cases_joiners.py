@@ -32,12 +32,12 @@ def sums_beyond_the_wire_are_refused(world: World) -> None:
     anna = world.peer("anna")
     anna.run("init", "test", "--name", "anna", "--listen", f"127.0.0.1:{free_port()}")
     anna.up("--cpus", "1", "--memory", "1G")
-    model = world.file("large.model", "layers = 12\nwidth = 2048\nheads = 16\ninner = 5632\ncontext = 8\nbatch = 1\n")
+    model = world.file("large.model", "layers = 48\nwidth = 2048\nheads = 16\ninner = 5632\ncontext = 8\nbatch = 1\n")
     words = ("train", "--data", world.file("text", sentences(5000)), "--model", model)
     said = anna.run(*words, status=None).err
     expect("MB of memory" in said, f"alone: {said}")
     world.member("ben", anna)
-    until(lambda: "2 peers can exchange at most 536 million" in " ".join(anna.run(*words, status=None).err.split()), "the refusal", every=1)
+    until(lambda: "2 peers can exchange at most 2147 million" in " ".join(anna.run(*words, status=None).err.split()), "the refusal", every=1)
 
 
 @case

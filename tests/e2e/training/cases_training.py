@@ -306,7 +306,8 @@ def the_plan_names_the_profile(world):
                (("--seed", "2", "--profile", "repro-int8"), "repro-int8")]
     for number, (more, profile) in enumerate(choices):
         said = " ".join(peers[0].run(*words, *more, "--name", f"run{number}").out.split())
-        expect(f"profile {profile} " in said, said)
+        expect(f"profile {profile}" in said, said)
+        equal("with Muon" in said, number in (0, 2), f"the optimizer in: {said}")
         equal("the faster profile repro-int8" in said, profile == "repro-fp32", f"the seed's note in: {said}")
         wait_for_round(peers, f"run{number}", 2)
         equal(peers[1].show(f"run{number}")["profile"], profile, "the run's profile")
