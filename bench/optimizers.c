@@ -14,6 +14,7 @@ static const struct setting {
     {"small", false, 1000, 1},
     {"8-trainers", false, 500, 8},
     {"12m", true, 500, 1},
+    {"plain", false, 850, 0},
 };
 
 struct outcome {
@@ -64,6 +65,24 @@ static enum core_err compare(struct bench *b, const struct setting *s, struct be
     return err;
 }
 
+// AdamW as PyTorch's users run it: without rounds, and at several rates.
+static enum core_err tune_plain(struct bench *b, const struct setting *s, struct bench_rounds *r,
+                                const struct bench_base *base)
+{
+    static const float rates[] = {0.0013f, 0.002f, 0.003f};
+    struct hyper_parameters hyper = hyper_defaults();
+    for (size_t i = 0; i < sizeof rates / sizeof *rates; i++) {
+        struct outcome got;
+        hyper.inner_rate = rates[i];
+        const enum core_err err = train(r, base, bench_seed(b) ? bench_seed(b) : 1, s->steps, &hyper, &got);
+        if (err) return err;
+        struct bench_row row = {.value = got.loss, .unit = "nats", .less_is_better = true};
+        (void)snprintf(row.name, sizeof row.name, "plain AdamW, %u steps at %g", s->steps, (double)rates[i]);
+        bench_report(b, &row);
+    }
+    return CORE_ERR_OK;
+}
+
 static bool open_model(const struct bench *b, const struct setting *s, struct bench_base *base)
 {
     if (!s->has_tokens) return bench_base_open_small(base);
@@ -97,7 +116,7 @@ int bench_optimizers(struct bench *b)
         struct bench_rounds rounds = {.trainers = s->trainers};
         if (!bench_wants(b, s->name) || s->has_tokens != (bench_model(b) != NULL)) continue;
         err = open_model(b, s, &base) ? bench_rounds_open(&rounds, device, &base.config, NULL, why) : CORE_ERR_FAILED;
-        if (!err) err = compare(b, s, &rounds, &base);
+        if (!err) err = s->trainers ? compare(b, s, &rounds, &base) : tune_plain(b, s, &rounds, &base);
         if (err) (void)fprintf(stderr, "bench optimizers: %s %s\n", core_error_text(err), why);
         bench_rounds_close(&rounds);
         bench_base_close(&base);

@@ -6,7 +6,7 @@
 
 #include "bench/bench.h"
 
-#define BENCH_OPTIMIZERS_PARTS "small 8-trainers 12m"
+#define BENCH_OPTIMIZERS_PARTS "small 8-trainers 12m plain"
 
 int bench_optimizers(struct bench *b);
 

@@ -139,7 +139,7 @@ static void print_data_plan(const json_t *plan)
         printf("source     %s; licence: %s\n", field_text(plan, "source", "not stated"),
                field_text(plan, "licence", "not stated"));
     if (json_is_object(shards))
-        printf("shards     %.0f, which this peer keeps and must serve; each other one keeps %s\n",
+        printf("shards     %.0f, which the peer that has read them must serve; the others keep %s\n",
                field_number(shards, "count", 0), text_bytes(kept, field_number(shards, "kept_bytes", 0)));
 }
 

@@ -104,6 +104,7 @@ struct local_run {
     char name[RUN_NAME_SIZE];       // from its description, or known only here; "": none
     struct trace_kept *trace;       // this peer's spans in the last rounds (llm/node/train/trace.c); one allocation
     char trouble[CONFIG_WHY_SIZE];  // why this peer can't take part; "": it can
+    bool lacks_shard;               // that is the trouble
 
     uint32_t users;              // number of sessions and jobs with a pointer to this, or that write in its folder
     uint64_t used_ms;            // time of the last request about it

@@ -57,8 +57,9 @@ static void write_downloads(const struct guest_part *g, const struct guest_statu
     const struct public_run *run = run_of(g, s);
     if (!run || !run->input_bytes) return;
     const struct run_spec *t = &s->spec->training;
+    const uint64_t first_shards = (uint64_t)(spec_shards(t)->width + !!spec_shards(t)->count) * DATA_SHARD_BYTES;
     snprintf(out, SENTENCE_SIZE, "%s once, and then %s a round; it sends up to %s a round",
-             amount(a, run->input_bytes + public_model_bytes(t), "B"),
+             amount(a, run->input_bytes + first_shards + public_model_bytes(t), "B"),
              amount(b, public_step_size(t) + data_shards_round_bytes(spec_shards(t)), "B"),
              amount(c, g->stewards.count * tensors_parameters(spec_model(t)), "B"));
 }
@@ -135,7 +136,10 @@ static void write_activity(const struct guest_part *g, const struct guest_status
         break;
     case GUEST_WAITS_FOR_RUN: snprintf(out, SENTENCE_SIZE, "waiting for the stewards to start a run"); break;
     case GUEST_FETCHES_INPUTS: snprintf(out, SENTENCE_SIZE, "downloading the run's data%s", share); break;
-    case GUEST_FETCHES_MODEL: snprintf(out, SENTENCE_SIZE, "round %llu: downloading the model%s", number, share); break;
+    case GUEST_FETCHES_MODEL:
+        snprintf(out, SENTENCE_SIZE, "round %llu: downloading the model%s%s", number,
+                 spec_shards(&s->spec->training)->count ? " and the round's shards" : "", share);
+        break;
     case GUEST_TRAINS: snprintf(out, SENTENCE_SIZE, "round %llu: training%s", number, share); break;
     case GUEST_HAS_SEALED:
         if (run && run->unit_us)

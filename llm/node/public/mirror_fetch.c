@@ -24,6 +24,7 @@ struct download {
     CURL *request;  // NULL: none is under way
     uint64_t again_ms;
     uint32_t turn;
+    uint32_t unanswered;  // requests in a row that got no HTTP status
     struct object_index index;
     uint32_t chunk;  // the one that is arriving
     size_t size;     // of it or of the index, so far
@@ -115,7 +116,7 @@ static void close_request(struct download *d)
 }
 
 // A mirror follows the run with some delay, so another index than the wanted one only means that it is too early.
-static enum core_err end_request(struct download *d)
+static enum core_err end_request(struct download *d, CURLcode result)
 {
     const struct mirror_fetch *f = d->session->fetch;
     const struct slice bytes = {d->bytes, d->size};
@@ -124,6 +125,8 @@ static enum core_err end_request(struct download *d)
         d->stage = DOWNLOAD_DONE;
         return d->chunk == d->index.chunk_count ? CORE_ERR_OK : CORE_ERR_TRUNCATED;
     }
+    d->unanswered = result == CURLE_OK || result == CURLE_HTTP_RETURNED_ERROR ? 0 : d->unanswered + 1;
+    if (d->unanswered == f->mirrors.count) return CORE_ERR_UNREACHABLE;
     const bool is_index = !object_index_decode(bytes, f->size_limit ? f->size_limit : UINT64_MAX, &d->index);
     if (!is_index || !hash_equal(&d->index.root, &f->roots[d->number])) {
         if (is_index) object_index_free(&d->index);
@@ -145,7 +148,7 @@ static bool advance(struct session *s)
     int count;
     s->curl.multi_perform(s->multi, &count);
     for (const CURLMsg *m; !s->err && (m = s->curl.multi_info_read(s->multi, &count));)
-        s->err = end_request(&s->downloads[m->easy_handle != s->downloads[0].request]);
+        s->err = end_request(&s->downloads[m->easy_handle != s->downloads[0].request], m->data.result);
     for (struct download *d = s->downloads; d < s->downloads + s->fetch->count && !s->err; d++) {
         goes_on |= d->stage != DOWNLOAD_DONE;
         if (d->stage != DOWNLOAD_DONE && !d->request && node_clock_ms() >= d->again_ms) s->err = begin_request(d);

@@ -26,7 +26,7 @@ struct mirror_fetch {
     const _Atomic bool *cancelled;
 };
 
-// TIMED_OUT, VERIFY_FAILED, UNSUPPORTED without libcurl, INTERRUPTED; errors of the store.
+// TIMED_OUT, UNREACHABLE, VERIFY_FAILED, UNSUPPORTED without libcurl, INTERRUPTED; errors of the store.
 CORE_MUST_USE enum core_err mirror_fetch(const struct mirror_fetch *f);
 
 #endif

@@ -50,9 +50,9 @@ static void fetch_next(void *context, enum core_err err)
                                          f);
         if (!err) return;
     }
-    if (run && err && err != CORE_ERR_INTERRUPTED)
-        (void)snprintf(run->trouble, sizeof run->trouble,
-                       "a shard of its data can't be fetched (%s); the member that started it has them all",
+    if (run) run->lacks_shard = err && err != CORE_ERR_INTERRUPTED;
+    if (run && run->lacks_shard)
+        (void)snprintf(run->trouble, sizeof run->trouble, "a shard of its data can't be fetched (%s)",
                        core_error_text(err));
     f->done(f->context, err);
 }

@@ -88,6 +88,11 @@ static void run_waits(struct runs *runs, struct checks *c, const struct local_ru
     char run[9];
     hex_encode(run, status->run.bytes, 4);
     // The others' rounds close without this peer, so it never waits for long.
+    if (!over && data->trouble[0] && data->lacks_shard) {
+        checks_add(c, TROUBLE_RUN_STALLED, runs->self->own.name, "run", run, "cause", data->trouble, "remedy",
+                   "start the member that has read the data, since only it keeps all shards", NULL);
+        return;
+    }
     if (!over && data->trouble[0])
         checks_add(c, TROUBLE_RUN_UNFIT, runs->self->own.name, "run", run, "why", data->trouble, NULL);
     if (!wait) return;
