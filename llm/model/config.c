@@ -8,12 +8,9 @@
 #include "llm/model/config_fields.h"
 
 // The first two have the shapes of SmolLM2, and the last that of TinyLlama.
-#define TOKEN_PRESET(title, layer_count, wide, head_count, key_heads, feed)                                   \
-    {                                                                                                         \
-        .name = title, .family = FAMILY_LLAMA, .layers = layer_count, .width = wide, .heads = head_count,     \
-        .kv_heads = key_heads, .head_width = 64, .inner = feed, .vocab = 49152, .context = 1024, .batch = 16, \
-        .tied = true, .rope_base = 10000, .norm_epsilon = 1e-5f                                               \
-    }
+#define OF_TOKENS                                                                                         \
+    .family = FAMILY_LLAMA, .head_width = 64, .vocab = 49152, .context = 1024, .batch = 16, .tied = true, \
+    .rope_base = 10000, .norm_epsilon = 1e-5f
 
 const struct model_config *config_preset(const char *name)
 {
@@ -40,9 +37,9 @@ const struct model_config *config_preset(const char *name)
          .tied = true,
          .rope_base = 10000,
          .norm_epsilon = 1e-5f},
-        TOKEN_PRESET("135m", 30, 576, 9, 3, 1536),
-        TOKEN_PRESET("360m", 32, 960, 15, 5, 2560),
-        TOKEN_PRESET("1b", 22, 2048, 32, 4, 5632),
+        {.name = "135m", .layers = 30, .width = 576, .heads = 9, .kv_heads = 3, .inner = 1536, OF_TOKENS},
+        {.name = "360m", .layers = 32, .width = 960, .heads = 15, .kv_heads = 5, .inner = 2560, OF_TOKENS},
+        {.name = "1b", .layers = 22, .width = 2048, .heads = 32, .kv_heads = 4, .inner = 5632, OF_TOKENS},
     };
     for (size_t i = 0; i < sizeof presets / sizeof presets[0]; i++)
         if (strcmp(presets[i].name, name) == 0) return &presets[i];

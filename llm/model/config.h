@@ -241,8 +241,8 @@ struct hyper_parameters hyper_defaults(void);
 // FILE`.
 struct hyper_parameters hyper_of_adapter(void);
 
-// Defaults for runs from nothing with Muon, and their outer step for so many trainers. `mycel bench optimizers` measures
-// them with one trainer and with eight.
+// Defaults for runs from nothing with Muon, and their outer step for so many trainers. `mycel bench optimizers`
+// measures them with one trainer and with eight.
 struct hyper_parameters hyper_of_muon(const struct model_config *config);
 void hyper_outer_of_muon(struct hyper_parameters *hyper, uint32_t trainers);
 

@@ -99,7 +99,7 @@ void built_in_write_field(struct writer *w, const struct run_spec *spec, enum ru
     } else if (field == FIELD_RETENTION && r->general) {
         const uint32_t numbers[] = {r->general, r->period, r->weight, r->sampled, r->directions};
         for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) write_u32(w, numbers[i]);
-    } else if (field == FIELD_PACKED && spec->packed) {
+    } else if ((field == FIELD_PACKED && spec->packed) || (field == FIELD_BLANK && model_spec_of(spec)->is_blank)) {
         write_u64(w, 1);
     } else if (field == FIELD_EPOCHS && spec->epochs.count) {
         write_u32(w, spec->epochs.count);
@@ -107,8 +107,6 @@ void built_in_write_field(struct writer *w, const struct run_spec *spec, enum ru
     } else if (field == FIELD_MUON && spec->hyper.muon_factor > 0) {
         write_f32(w, spec->hyper.muon_factor);
         write_f32(w, spec->hyper.muon_beta);
-    } else if (field == FIELD_BLANK && model_spec_of(spec)->is_blank) {
-        write_u64(w, 1);
     } else if (field == FIELD_DATA_SHARDS && spec_shards(spec)->count) {
         write_u32(w, spec_shards(spec)->count);
         write_u32(w, spec_shards(spec)->width);

@@ -65,7 +65,7 @@ def twelve_vouched_guests_count(world: World) -> None:
     guests[0].run("down")
     together = await_end(stewards[0], run)
     units = [r["counted"] for r in together["history"] if r["counted"]]
-    print(f"{sum(units) / len(units):.2f} units a round; loss {together['val_loss']:.4f}, alone {alone['val_loss']:.4f}")
+    print(f"{sum(units) / 40:.2f} units a round; loss {together['val_loss']:.4f}, alone {alone['val_loss']:.4f}")
     expect(sum(units) >= 3.5 * 40, f"summed units: {units}")
     equal(together["public"]["guests"]["excluded"], 1, "excluded guests")
     expect(replays(world, stewards[0], run), "the bits of an honest replay")
@@ -87,9 +87,7 @@ def units_of_excluded_guests_leave_the_model(world: World) -> None:
         return [r for r in first.closed(run).get("history", []) if r["counted"] > 1]
 
     for batch in range(12):
-        cheats = [
-            guest(world, link_of(first), f"c{batch}-{k}", *AWAKE, env={"MYCEL_FAULT": "cheat"}) for k in range(6)
-        ]
+        cheats = [guest(world, link_of(first), f"c{batch}-{k}", *AWAKE, env={"MYCEL_FAULT": "cheat"}) for k in range(6)]
         until(lambda now=cheats: wrong_rounds() or all(standing(c).get("standing") == "excluded" for c in now), "a try")
         if wrong_rounds():
             break
@@ -193,7 +191,9 @@ def guests_fetch_few_shards_from_a_mirror(world: World) -> None:
     stewards = found(world)
     first = stewards[0]
     early = guest(world, link_of(first), "early", *AWAKE)
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Mirror, directory=world.path("record")))
+    server = http.server.ThreadingHTTPServer(
+        ("127.0.0.1", 0), functools.partial(Mirror, directory=world.path("record"))
+    )
     threading.Thread(target=server.serve_forever, daemon=True).start()
     Mirror.flows.set()
     url = f"http://127.0.0.1:{server.server_port}"

@@ -31,7 +31,7 @@ def wrong_units_agree_with_the_formula(world: World, words: str) -> None:
 
 @case
 def a_simulated_attack_gets_no_refuted_unit_in(world: World) -> None:
-    """With the usual copies no wrong unit is summed. At 3, late openings refute some, and their number fits the formula."""
+    """With the usual copies no wrong unit is summed. At 3, late openings refute some, as the formula says."""
     run = simulate(world, "--guests 100 --cheats 300 --seeds 2")["run"]
     equal(run["wrong_units"], 0, "wrong units with the usual copies")
     expect(

@@ -37,7 +37,8 @@ def sums_beyond_the_wire_are_refused(world: World) -> None:
     said = anna.run(*words, status=None).err
     expect("MB of memory" in said, f"alone: {said}")
     world.member("ben", anna)
-    until(lambda: "2 peers can exchange at most 2147 million" in " ".join(anna.run(*words, status=None).err.split()), "the refusal", every=1)
+    refusal = "2 peers can exchange at most 2147 million"
+    until(lambda: refusal in " ".join(anna.run(*words, status=None).err.split()), "the refusal", every=1)
 
 
 @case

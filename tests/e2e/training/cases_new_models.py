@@ -39,7 +39,11 @@ def a_new_model_reads_tokens(world: World) -> None:
     first.run("model", "export", "words", "--weights", "f32", "-o", "words-trained.gguf")
     first.run("model", "add", "words-trained.gguf", "--name", "exported")
     ask = ("--prompt", "Kalo", "--temperature", "0", "--max-tokens", "12")
-    equal(first.run("generate", "--model", "exported", *ask).out, second.run("generate", "--run", "words", *ask).out, "texts")
+    equal(
+        first.run("generate", "--model", "exported", *ask).out,
+        second.run("generate", "--run", "words", *ask).out,
+        "texts",
+    )
     world.file("words.gguf", "{")
     refused = first.run(*train, status=None)
     expect(refused.status and "cannot use the tokenizer words.gguf" in refused.err, refused.err)
@@ -56,7 +60,9 @@ def a_member_keeps_few_shards(world: World) -> None:
     block = sentences(1 << 20)
     corpus = world.file("corpus", "".join(f"{k:8}{block[8:]}" for k in range(16 * SHARD >> 20)))
     model = world.file("own.model", SMALLEST)
-    first.run("train", "--data", corpus, "--raw", "--model", model, "--rounds", "6", "--name", "wide", "--keep-defaults")
+    first.run(
+        "train", "--data", corpus, "--raw", "--model", model, "--rounds", "6", "--name", "wide", "--keep-defaults"
+    )
     until(lambda: second.closed("wide").get("state") == "done", "the member has the last round")
     equal(second.closed("wide")["history"][-1]["peers"], 2, "trainers of the last round")
     expect(chunk_bytes(second) < 7 * SHARD < 15 * SHARD < chunk_bytes(first), "what the peers keep")

@@ -137,8 +137,8 @@ static enum core_err read_vouches(uint32_t count, const char *owner, size_t cut)
     uint8_t list[STATEMENT_LIMIT];
     struct writer w = writer_over(list, sizeof list);
     struct council_proposal out;
-    for (uint8_t i = 0; i < count; i++)
-        council_vouch_write(&w, &(struct council_vouch){{{i}}, {(const uint8_t *)owner, strlen(owner)}});
+    for (uint32_t i = 0; i < count; i++)
+        council_vouch_write(&w, &(struct council_vouch){{{(uint8_t)i}}, {(const uint8_t *)owner, strlen(owner)}});
     return again(&(struct council_proposal){.act = 16, .lasts_ms = 60000, .list = {list, w.size - cut}}, &out);
 }
 
