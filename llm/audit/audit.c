@@ -6598,7 +6598,7 @@ static void count_ready(struct public_round *next, int awaits_owners)
     uint64_t waiting = smaller(counts[commons.quorum / 2], next->honest);
     int awaits_guests = !next->delivered || awaits_owners || 16 * waiting > next->honest;
     if (last->warm_up && last->warm_up < 32 && awaits_guests) next->warm_up = last->warm_up + 1;
-    next->ready = smaller(next->delivered, next->honest - (next->warm_up ? waiting : 0));
+    next->ready = next->warm_up ? 0 : smaller(next->delivered, next->honest);
 }
 
 /* How many different numbers other than 0 there are; it sorts them. */

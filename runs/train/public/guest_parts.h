@@ -58,6 +58,7 @@ struct guest {
     struct message_guest_notice notices[PUBLIC_STEWARDS_MAX];
     bool is_resting;
     uint64_t serial, now_ms, wake_ms, ask_ms;
+    bool is_idle;        // as in its GUEST_ASK
     uint64_t resend_ms;  // 0: nothing waits for an acknowledgement
     uint32_t resends;
     struct guest_run run;

@@ -278,13 +278,27 @@ static uint64_t ask_pause_ms(const struct guest *g)
     return part_ms > ASK_MS ? part_ms : ASK_MS;
 }
 
+static bool is_idle(const struct guest *g)
+{
+    const enum core_err err = g->run.err;
+    const bool lacks_room = err == CORE_ERR_NO_MEMORY || err == CORE_ERR_NO_SPACE;
+    return g->is_resting || lacks_room || err == CORE_ERR_UNSUPPORTED || err == CORE_ERR_UNKNOWN_VERSION;
+}
+
+static struct message ask_of(const struct guest *g)
+{
+    return (struct message){.type = MESSAGE_GUEST_ASK, .guest_ask.is_idle = g->is_idle};
+}
+
 void guest_talk(struct guest *g, struct outbox *out)
 {
     // The next run may begin at once, and false keys would have its units to themselves.
     const struct public_manifest *head = guest_manifest_at(g, g->run.round);
     if (head && head->stage == PUBLIC_FINISHED && g->ask_ms > g->now_ms + ASK_SOON_MS) g->ask_ms = g->now_ms;
-    if (g->now_ms >= g->ask_ms) {
-        send_to(g, g->linked, &(struct message){.type = MESSAGE_GUEST_ASK}, out);
+    if (g->now_ms >= g->ask_ms || g->is_idle != is_idle(g)) {
+        g->is_idle = is_idle(g);
+        const struct message ask = ask_of(g);
+        send_to(g, g->linked, &ask, out);
         g->ask_ms = g->now_ms + ask_pause_ms(g);
     }
     if (g->linked) guest_wake(g, g->ask_ms);
@@ -326,7 +340,8 @@ void guest_link_changed(struct guest *g, const struct core_id *steward, bool is_
     if (index == g->stewards.count) return;
     forget_stewards(g, 1u << index);
     g->linked = is_up ? g->linked | 1u << index : g->linked & ~(1u << index);
-    if (is_up && now_ms < g->ask_ms) outbox_send(out, steward, &(struct message){.type = MESSAGE_GUEST_ASK});
+    const struct message ask = ask_of(g);
+    if (is_up && now_ms < g->ask_ms) outbox_send(out, steward, &ask);
     guest_advance(g, now_ms, out);
 }
 

@@ -33,8 +33,8 @@ static enum core_err find_ready_by_rounds(const struct public_round *round, cons
     return CORE_ERR_OK;
 }
 
-// Each guest that is linked but has sent no seal may be an honest one that still downloads. So false keys can lower the
-// number of ready guests, but never raise it.
+// Each waiting guest may be an honest one that still downloads, and those downloads may starve the guests that have
+// delivered. So none counts as ready until few wait. False keys can prolong that, but never shorten it.
 static uint32_t find_ready(const struct public_manifest *opener, const struct public_reports *reports,
                            bool awaits_owners, struct public_manifest *next)
 {
@@ -47,7 +47,7 @@ static uint32_t find_ready(const struct public_manifest *opener, const struct pu
     const uint32_t waiting = (uint32_t)MIN(public_median(counts, reports->count), next->honest);
     const bool are_ready = next->delivered && !awaits_owners && waiting * PUBLIC_WARM_UP_PART <= next->honest;
     if (opener->warm_up && opener->warm_up < PUBLIC_WARM_UP_MOST && !are_ready) next->warm_up = opener->warm_up + 1;
-    return MIN(next->delivered, next->honest - (next->warm_up ? waiting : 0));
+    return next->warm_up ? 0 : MIN(next->delivered, next->honest);
 }
 
 static bool has_delivered(const struct public_round *round, const struct public_vouch *vouch)

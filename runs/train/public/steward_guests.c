@@ -99,7 +99,8 @@ uint32_t steward_count_waiting(const struct steward *s)
     uint32_t count = 0;
     for (uint32_t i = 0; i < s->visitor_count; i++) {
         const struct visitor *v = s->visitors[i];
-        count += v->is_linked && !v->has_seal && public_standing_of(&s->state, &v->id) != PUBLIC_EXCLUDED;
+        count +=
+            v->is_linked && !v->is_idle && !v->has_seal && public_standing_of(&s->state, &v->id) != PUBLIC_EXCLUDED;
     }
     return count;
 }
@@ -307,6 +308,7 @@ enum core_err steward_take_guest_message(struct steward *s, const struct steward
     }
     if (v->asks++ >= ASKS_MOST) return CORE_ERR_LIMIT;
     if (!s->has_head && e->message->type == MESSAGE_GUEST_ASK) send_notice(s, v, out);
+    if (e->message->type == MESSAGE_GUEST_ASK) v->is_idle = e->message->guest_ask.is_idle;
     if (!s->has_head) return CORE_ERR_OK;
     switch (e->message->type) {
     case MESSAGE_GUEST_ASK: break;

@@ -35,7 +35,7 @@ struct colleague {
 // A guest that is linked to this steward, or has left something with it.
 struct visitor {
     struct core_id id;
-    bool is_linked, has_seal, is_trial;
+    bool is_linked, is_idle, has_seal, is_trial;
     struct public_seal seal;
     uint32_t opening_count;
     struct public_opening openings[PUBLIC_LATE_ROUNDS + 1];  // ascending by round

@@ -328,7 +328,7 @@ static void the_warm_up_lasts_while_guests_wait(void **state)
     memcpy(p.waiting, (uint32_t[]){1000, 3, 0, 3, 0}, sizeof p.waiting);
     for (uint32_t i = 0; i < 6; i++) {
         const struct public_manifest *m = play(p);
-        assert_true(m->warm_up && m->delivered == 4 && m->ready == 1 && m->units == 1);  // 3 of those 4 can be false
+        assert_true(m->warm_up && m->delivered == 4 && !m->ready && m->units == 1);  // those 4 can be false
     }
     memcpy(p.waiting, (uint32_t[]){1000, 0, 0, 1000, 0}, sizeof p.waiting);  // two stewards lie
     const struct public_manifest *m = play(p);
