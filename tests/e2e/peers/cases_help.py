@@ -26,7 +26,8 @@ def help_names_the_defaults_of_train(world: World) -> None:
         return spec["rounds"], spec["inner_steps"], f"{spec['inner_rate']:.4g}"
 
     adapter = ("--model", "tiny", "--no-general")
-    texts = ["A new model trains {} rounds of {} steps at the rate {}.".format(*plan("--data", long)),
+    texts = ["A new model trains {} rounds of {} steps, with Muon".format(*plan("--data", long)),
+             "with AdamW at {2}.".format(*plan("--data", long, "--optimizer", "adamw")),
              "An existing model trains {} rounds of {} steps at {},".format(*plan(*adapter, "--data", long)),
              "with --full at {2}.".format(*plan(*adapter, "--data", long, "--full")),
              "on a single peer in {1} steps at ".format(*plan(*adapter, "--data", short)),

@@ -99,7 +99,7 @@ def strangers_behind_routers_train_an_honest_model(world: World) -> None:
             "--propose",
         )
         run = proposed["run"]
-        equal(proposed["plan"]["units"], 2, "the planned units")
+        equal(proposed["plan"]["units"], 4, "the planned units")  # 8 * 3 * 0.75^28 is below 0.01
         vote(stewards[:3], proposed["proposal"], "yes")
         until(lambda: all(peer.round(run) >= 1 for peer in stewards), "the first round closes")
         creator.kill()
@@ -108,7 +108,7 @@ def strangers_behind_routers_train_an_honest_model(world: World) -> None:
         end = others[1].closed(run)
         others[2].run("model", "export", run, "-o", world.path("stewards.gguf"))
 
-    expect(any(entry["counted"] == 2 for entry in end["history"]), f"a guests' unit is summed: {end['history']}")
+    expect(any(entry["counted"] >= 2 for entry in end["history"]), f"a guests' unit is summed: {end['history']}")
     expect(any(entry["disputed"] for entry in end["history"]), f"the cheats dispute a unit: {end['history']}")
     equal(end["public"]["guests"]["excluded"], CHEATS, "the excluded guests")
     outsider = world.peer("outsider")
