@@ -189,8 +189,8 @@ static void differs_round(struct crowd *c, const struct public_manifest *m)
 {
     c->peers[FAULTY_STEWARD]->is_faulty = m->round >= 3;
     if (m->round != 3) return;
-    crowd_peer_leave(c, c->peers[FAULTY_STEWARD + 1]);  // so that each quorum needs it
-    crowd_peer_leave(c, c->peers[FAULTY_STEWARD + 2]);
+    crowd_call(c, crowd_peer_leave, c->peers[FAULTY_STEWARD + 1], 1);  // so that each quorum needs it
+    crowd_call(c, crowd_peer_leave, c->peers[FAULTY_STEWARD + 2], 1);
 }
 
 static void differs_end(struct crowd *c)
