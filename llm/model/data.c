@@ -10,8 +10,8 @@
 struct dataset data_split(const uint8_t *text, uint64_t size)
 {
     uint64_t held = size / 10;
-    return (struct dataset){
-        .train = text, .train_size = size - held, .held_out = text + (size - held), .held_out_size = held};
+    const uint8_t *end = text ? text + (size - held) : NULL;
+    return (struct dataset){.train = text, .train_size = size - held, .held_out = end, .held_out_size = held};
 }
 
 void data_take_list(struct dataset *data)

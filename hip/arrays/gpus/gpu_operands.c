@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "core/check.h"
 #include "hip/arrays/gpus/gpu_launch.h"
 #include "hip/user/compiler/queued.h"
 #include "hip/user/device/address_table.h"

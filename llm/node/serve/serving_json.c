@@ -66,6 +66,7 @@ static json_t *memory_json(const struct serving *all, const struct served *s)
 
 json_t *serving_lacks(const struct serving *all, const struct core_hash *root)
 {
+    if (!all->models->count) return NULL;
     const struct model_entry *m = all->models->items, *end = m + all->models->count;
     while (m < end && !hash_equal(&m->root, root)) m++;
     if (m == end) return NULL;

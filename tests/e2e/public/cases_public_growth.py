@@ -4,9 +4,10 @@ import functools
 import glob
 import http.server
 import os
+import subprocess
 import threading
 
-from harness import TINY_MODEL, Peer, World, case, equal, expect, sentences, until
+from harness import GUARD, ROOT, TINY_MODEL, Peer, World, case, equal, expect, sentences, until
 from public.meshes import found, guest, link_of
 from support.council import vote
 from support.records import SMALLEST, ended, follow, verify
@@ -52,15 +53,17 @@ def replays(world: World, steward: Peer, run: str) -> bool:
 def twelve_vouched_guests_count(world: World) -> None:
     """One of them cheats and one leaves. Forty rounds sum 3.5 units each, replay with equal bits, and end with a
     lower loss than the stewards reach alone."""
+    subprocess.run(["bash", "-c", ". build/setup.sh && setup_plays"], cwd=ROOT, check=True, timeout=GUARD)
+    plays = os.path.join(ROOT, ".cache/data/plays-train.txt")
     stewards = found(world)
     pace = ("--rounds", "40", "--honest", "0")
-    alone = await_end(stewards[0], start(world, stewards, *pace, "--deadline", "1s", model=TINY_MODEL))
+    alone = await_end(stewards[0], start(world, stewards, *pace, "--deadline", "1s", model=TINY_MODEL, data=plays))
     guests = [guest(world, link_of(stewards[0]), f"g{k}", *AWAKE) for k in range(11)]
     guests.append(guest(world, link_of(stewards[0]), "cheat", *AWAKE, env={"MYCEL_FAULT": "cheat"}))
     for wrong in ("a={0},b={0}".format(guests[0].json("status")["id"]), f"a={stewards[1].json('status')['id']}"):
         stewards[0].run("council", "propose", "vouch", wrong, status=2)
     vouch(stewards, guests)
-    run = start(world, stewards, *pace, "--deadline", "2s", model=TINY_MODEL)
+    run = start(world, stewards, *pace, "--deadline", "2s", model=TINY_MODEL, data=plays)
     until(lambda: stewards[0].round(run) >= 20, "half of the rounds close", guard=400)
     guests[0].run("down")
     together = await_end(stewards[0], run)
