@@ -33,9 +33,10 @@ static bool remove_object(struct runs *runs, const struct core_hash *object)
     return !err;
 }
 
-static bool is_leased(const struct runs *runs, const struct core_hash *object)
+static bool is_needed(const struct runs *runs, const struct core_hash *object)
 {
-    return runs->public_runs && runs->public_runs->is_leased(runs->public_own, object);
+    return run_objects_is_used(runs, object) ||
+           (runs->public_runs && runs->public_runs->is_leased(runs->public_own, object));
 }
 
 static int by_hash(const void *a, const void *b)
@@ -56,6 +57,7 @@ static void mark_shared(const struct runs *runs, const struct core_hash *dataset
     free(list);
 }
 
+// The run's maker wrote the list, so it may name any object.
 static void release_shards(struct runs *runs, const struct core_hash *dataset)
 {
     size_t size = 0;
@@ -73,14 +75,14 @@ static void release_shards(struct runs *runs, const struct core_hash *dataset)
     for (uint32_t i = 0; is_shared && i < runs->finished_count; i++)
         mark_shared(runs, &runs->finished[i].dataset, roots, count, is_shared);
     for (uint32_t i = 0; is_shared && i < count; i++)
-        if (!is_shared[i] && !is_leased(runs, &roots[i])) (void)remove_object(runs, &roots[i]);
+        if (!is_shared[i] && !is_needed(runs, &roots[i])) (void)remove_object(runs, &roots[i]);
     free(is_shared);
     free(list);
 }
 
 bool run_objects_release(struct runs *runs, const struct core_hash *object)
 {
-    if (hash_is_zero(object) || run_objects_is_used(runs, object) || is_leased(runs, object)) return false;
+    if (hash_is_zero(object) || is_needed(runs, object)) return false;
     release_shards(runs, object);
     return remove_object(runs, object);
 }

@@ -128,7 +128,6 @@ static enum core_err store_text(struct train_data *d, struct shared_store *store
 {
     const bool is_plain = !d->talks && !data_packed(&d->text.data, spec_model(spec)) && !spec_retention(spec)->general;
     spec->dataset = (struct core_hash){0};
-    *spec_shards(spec) = (struct data_shards){0};
     if (d->may_shard && is_plain && parts->sizes[0] >= (uint64_t)DATA_SHARDS_LEAST * DATA_SHARD_BYTES)
         return train_shards_make(d, store, spec, parts->fd, d->file.held_out_from || d->parts > 1);
     return d->is_dry ? CORE_ERR_OK : shared_store_put_parts(store, parts->fd, parts->sizes, 2, &spec->dataset);

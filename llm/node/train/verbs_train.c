@@ -71,6 +71,7 @@ static bool find_text(struct work_parts *p, struct session *s, struct train_stat
         return false;
     }
     memset(spec->own_text, 0, sizeof spec->own_text);  // those of the run that this one continues, ..
+    *spec_shards(spec) = (struct data_shards){0};
     spec->searched = false;
     spec->documents = (struct core_hash){0};
     if (!train_order_claims(s, r, &spec->claims)) return false;  // .. like the claims about its data

@@ -140,6 +140,18 @@ def a_run_ends_before_its_first_round(world: World) -> None:
 
 
 @case
+def a_steward_without_the_memory_gives_no_yes(world: World) -> None:
+    """Its vote fails with the cause, and isn't counted."""
+    stewards = found(world)
+    stewards[1].run("down")
+    stewards[1].up("--cpus", "1", "--memory", "1MB")
+    data = ("--data", world.file("text.txt", sentences(5000)), "--model", world.file("own.model", TINY_MODEL))
+    proposal = stewards[0].json("train", *data, "--honest", "1", "--propose")["proposal"]
+    until(lambda: "may use 1 MB" in stewards[1].run("council", "vote", proposal, "yes", status=None).err, "its refusal")
+    equal(stewards[1].json("council", "ls")["proposals"][-1]["yes"], 0, "votes for the run")
+
+
+@case
 def a_steward_that_differs_is_named(world: World) -> None:
     """Its device spoils each unit. It computes the unit again before it signs, and all stewards tell of it."""
     stewards = found(world)

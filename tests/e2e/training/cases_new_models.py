@@ -9,7 +9,7 @@ from support.records import SMALLEST, verify
 
 COVERS = ("llm/model/files/blank.c", "llm/tools/train/tokenizer_file.c", "llm/node/train/shard_fetch.c")
 MAIN_CASES = ()
-GATE_CASES = ("a_new_model_reads_tokens",)
+GATE_CASES = ("a_new_model_reads_tokens", "a_list_of_shards_deletes_nothing_in_use")
 SHARD = 16 << 20
 
 
@@ -68,8 +68,32 @@ def a_member_keeps_few_shards(world: World) -> None:
     expect(chunk_bytes(second) < 7 * SHARD < 15 * SHARD < chunk_bytes(first), "what the peers keep")
     first.run("record", "export", "wide", "-o", "record")
     expect(verify(world, "record", "--replay", "--json").good().json["replay"]["equal"], "the record's replay")
+    first.run("data", "add", world.file("own.txt", sentences(5000)), "--name", "own", "--private")
+    plan = first.json("train", "--from", "wide", "--data", "own", "--keep-defaults", "--dry-run")["plan"]
+    equal(plan["shards"], None, "the shards of a continuation on a private text")
     first.run("runs", "rm", "wide")
     until(lambda: chunk_bytes(first) < SHARD, "the starter frees the shards")
+
+
+@case
+def a_list_of_shards_deletes_nothing_in_use(world: World) -> None:
+    """A run's data has the form of a list that names another run's data, which outlasts the first one's removal."""
+    peer = world.founder()
+    train = ("train", "--model", world.file("own.model", SMALLEST), "--rounds", "1", "--raw")
+    text = world.file("text.txt", sentences(5000))
+    peer.run(*train, "--data", text, "--name", "kept")
+    kept = peer.show("kept")["data"]
+    listing = b"mycel shards v1\0" + bytes(8) + bytes.fromhex(kept) * 8
+    peer.run(*train, "--data", world.file("list", listing), "--held-out", text, "--name", "listing")
+    removed = peer.show("listing")["data"]
+
+    def is_stored(root: str) -> bool:
+        return any(Path(peer.home, "store", "objects").rglob(f"*{root[2:]}"))
+
+    expect(is_stored(kept) and is_stored(removed), "both runs' data is stored")
+    peer.run("runs", "rm", "listing")
+    until(lambda: not is_stored(removed), "the removed run's data is deleted")
+    expect(is_stored(kept), "the other run's data is deleted, too")
 
 
 def peak_bytes(peer: Peer) -> int:
