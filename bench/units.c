@@ -62,7 +62,7 @@ static void describe(struct contest *c)
     s->hyper.inner_steps = c->part->steps;
     s->hyper.warmup_steps = s->rounds * c->part->steps / 15;  // the share that a default run has
     s->hyper.inner_rate *= 4;                                 // for so narrow a model
-    public_plan_outer(s);
+    public_plan_outer(s, 1);                                  // with AdamW, it is the same for all numbers of units
 }
 
 static enum core_err train_round(const struct contest *c, struct trial *t, uint32_t units)

@@ -7,7 +7,7 @@
 #include "core/defaults.h"
 #include "llm/model/config_fields.h"
 
-// The first two have the shapes of SmolLM2, and the last that of TinyLlama.
+// The presets 135m and 360m have the shapes of SmolLM2, and 1b that of TinyLlama.
 #define OF_TOKENS                                                                                         \
     .family = FAMILY_LLAMA, .head_width = 64, .vocab = 49152, .context = 1024, .batch = 16, .tied = true, \
     .rope_base = 10000, .norm_epsilon = 1e-5f

@@ -24,7 +24,7 @@ struct trainer {
     uint32_t room;                 // .. so many windows; 0: it is closed
     uint64_t elements;
     void *memory;                   // the device allocation that contains the following buffers
-    float *params, *grads, *m, *v;  // each a flat vector
+    float *params, *grads, *m, *v;  // each a flat vector, but `v` leaves out Muon's matrices
     float *scalar;                  // one result of a reduction
     void *muon;                     // its buffers; NULL for an adapter
     // Only for tasks with an inner state, NULL before the first: in others these take the place of the moments.

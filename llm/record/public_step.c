@@ -24,8 +24,12 @@ struct scale {
 // With AdamW, a new model takes DiLoCo's values, which `mycel bench units` confirms. A pretrained one is near its goal
 // and overshoots sooner. As in a private run with epochs, many updates carry it twice as far as their mean, and one
 // update as far as itself.
-void public_plan_outer(struct run_spec *training)
+void public_plan_outer(struct run_spec *training, uint32_t units)
 {
+    if (training->hyper.muon_factor > 0) {
+        hyper_outer_of_muon(&training->hyper, units);
+        return;
+    }
     training->hyper.outer_rate = run_spec_pretrained(training) ? 1 : 0.7f;
     training->hyper.outer_momentum = run_spec_pretrained(training) ? 0.5f : 0.9f;
 }

@@ -29,8 +29,8 @@
 
 struct hip_stream;
 
-// Sets the default outer rate and momentum of a public run, once `has_base` is set.
-void public_plan_outer(struct run_spec *training);
+// Sets the default outer rate and momentum of a public run with so many units, once it has its base and optimizer.
+void public_plan_outer(struct run_spec *training, uint32_t units);
 
 // Are all of these elements within the run's limit? They may be any part of an update.
 bool public_update_in_range(const struct run_spec *training, const int8_t *elements, uint64_t count);

@@ -119,7 +119,8 @@ bool council_public_read(struct council_part *c, struct session *s, struct counc
 CORE_MUST_USE enum core_err council_public_may_start(const struct council_part *c, const struct council_proposal *p);
 
 // ---- council_guests.c: vouches and mirrors ----
-bool council_guests_read(const struct council_part *c, struct session *s, struct council_proposal *p);  // the same
+// As council_public_read, for these two acts.
+bool council_guests_read(const struct council_part *c, struct session *s, struct council_proposal *p);
 void council_guests_about(json_t *o, const struct council_proposal *p);
 
 // ---- council_roster.c ----

@@ -361,8 +361,7 @@ static const struct command commands[] = {
     {"sim", "public", "", 0, 0, false, FLAGS(sim_public_flags), "simulate a public run under attack",
      "Of 7 stewards 2 lie, and false keys copy, collude, withhold and flood. No wrong unit with an honest copy may be "
      "summed, and no honest guest excluded. The scenarios are attack, slow, stall, vouched, mirror, differs, 2.0, "
-     "thin, formula, bytes, motions, proof, away, "
-     "faulty, restart, rest, empty and full.",
+     "thin, formula, bytes, motions, proof, away, faulty, restart, rest, empty and full.",
      command_bench},
     {"sim", "life", "", 0, 0, false, FLAGS(sim_life_flags), "simulate very many jobs that come and go",
      "Four peers make groups, tasks, runs and proposals, and restart. No job may be refused or come back, and "

@@ -102,8 +102,7 @@ bool train_public_plan(const struct work_parts *p, struct session *s, const stru
     const struct public_spec copied = {.copies = train_count(r->copies, 0)};
     plan->readers =
         MAX(public_units(&copied, spec->rounds, train_count(r->honest, 0)), public_vouched_units(count_vouched(p)));
-    if (!plan->given.outer) public_plan_outer(spec);
-    if (!plan->given.outer && spec->hyper.muon_factor > 0) hyper_outer_of_muon(&spec->hyper, plan->readers);
+    if (!plan->given.outer) public_plan_outer(spec, plan->readers);
     plan->given.outer = true;
     const char *why = public_training_refusal(spec);
     if (why)

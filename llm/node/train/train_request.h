@@ -4,10 +4,10 @@
 #define LLM_NODE_TRAIN_TRAIN_REQUEST_H
 
 #include <jansson.h>
-
-#include "core/bytes.h"
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "core/bytes.h"
 
 struct train_request {
     const char *optimizer;

@@ -51,7 +51,7 @@ static void print_guests(const json_t *public)
                           "the stated chance of a wrong unit doesn't hold now: all places are taken, so "
                           "honest guests may be locked out");
     else if (field_true(public, "vouched_only"))
-        public_line_print(stdout, "chance", "only the %.0f vouched guests confirm this round's units",
+        public_line_print(stdout, "chance", "only the guests of %.0f vouched owners confirm this round's units",
                           field_number(guests, "vouched", 0));
     else if (field_number(public, "units", 0) > 1)
         public_line_print(stdout, "chance",

@@ -89,7 +89,7 @@ CORE_MUST_USE enum core_err record_folder_object(struct record_folder *f, const 
 // The same into memory that the caller releases by record_file_free.
 CORE_MUST_USE enum core_err record_folder_take_object(struct record_folder *f, const struct core_hash *root,
                                                       struct slice *bytes);
-// Loads the file `latest`, which must be this object, into memory that the folder owns.
+// Loads RECORD_LATEST or RECORD_OUTER, which must be this object, into memory that the folder owns.
 CORE_MUST_USE enum core_err record_folder_latest(struct record_folder *f, const char *name,
                                                  const struct core_hash *root, struct slice *bytes);
 

@@ -33,7 +33,7 @@ CORE_MUST_USE enum core_err record_write_log(struct record_writer *w, const stru
 // Writes an object whose parts are in memory. VERIFY_FAILED: the parts don't match it.
 CORE_MUST_USE enum core_err record_write_object(struct record_writer *w, const struct core_hash *root,
                                                 const struct slice *parts, uint32_t count);
-// The same as the file `latest`.
+// The same as the file RECORD_LATEST or RECORD_OUTER.
 CORE_MUST_USE enum core_err record_write_latest(struct record_writer *w, const char *name, const struct core_hash *root,
                                                 const struct slice *parts, uint32_t count);
 // The root of an object that has these bytes as its only part. NO_MEMORY.

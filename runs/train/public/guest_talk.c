@@ -31,7 +31,7 @@ static uint32_t agreeing(const struct guest *g, const struct message_guest_notic
     return set;
 }
 
-static bool is_vouched_for(const struct guest *g, const struct message_guest_notice *notice, notices_agree *agree)
+static bool is_witnessed(const struct guest *g, const struct message_guest_notice *notice, notices_agree *agree)
 {
     return count_of(agreeing(g, notice, agree)) >= public_witnesses(&g->stewards);
 }
@@ -77,7 +77,7 @@ static bool on_mirrors(const struct message_guest_notice *a, const struct messag
 static struct message_guest_notice find_agreed(const struct guest *g, notices_agree *agree)
 {
     for (uint32_t i = 0; i < g->stewards.count; i++)
-        if (g->noticed >> i & 1 && is_vouched_for(g, &g->notices[i], agree)) return g->notices[i];
+        if (g->noticed >> i & 1 && is_witnessed(g, &g->notices[i], agree)) return g->notices[i];
     return (struct message_guest_notice){0};
 }
 
@@ -100,7 +100,7 @@ static struct message_guest_notice notice_about(const struct guest *g, uint64_t 
 bool guest_is_open(const struct guest *g, uint64_t round)
 {
     const struct message_guest_notice about = notice_about(g, round);
-    return (g->run.has_round && g->run.round > round) || is_vouched_for(g, &about, on_opening);
+    return (g->run.has_round && g->run.round > round) || is_witnessed(g, &about, on_opening);
 }
 
 static void enter_round(struct guest *g, const struct message_guest_notice *notice)
@@ -124,12 +124,11 @@ static void take_notice(struct guest *g, uint32_t from, const struct message_gue
     g->noticed |= 1u << from;
     if (hash_is_zero(&notice->manifest)) return;
     if (!hash_equal(&notice->run, &run->id)) {
-        if (!is_vouched_for(g, notice, on_run) || is_vouched_for(g, &present, on_run)) return;
+        if (!is_witnessed(g, notice, on_run) || is_witnessed(g, &present, on_run)) return;
         guest_enter_run(g, &notice->run);
     }
-    if ((!run->has_round || notice->round > run->round) && is_vouched_for(g, notice, on_manifest))
-        enter_round(g, notice);
-    if (run->has_round && notice->round == run->round && is_vouched_for(g, notice, on_guest)) {
+    if ((!run->has_round || notice->round > run->round) && is_witnessed(g, notice, on_manifest)) enter_round(g, notice);
+    if (run->has_round && notice->round == run->round && is_witnessed(g, notice, on_guest)) {
         run->has_standing = true;
         run->standing = (enum public_standing)notice->standing;
         run->outcome = (enum public_outcome)notice->outcome;

@@ -17,7 +17,7 @@ struct public_report {
     uint64_t time_ms;  // its clock
     struct public_motion motion;
     enum public_rules rules;
-    uint32_t waiting;  // since 2.1: guests that are linked to it and not excluded, and have sent no seal in this round
+    uint32_t waiting;  // since 2.1: its linked guests without a seal in this round, unless idle or excluded
     uint32_t result_count;
     struct public_verdict results[PUBLIC_VERDICTS_MAX];  // that it has computed itself, ascending by round and unit
     struct slice bytes;                                  // after decoding: a view of all its bytes

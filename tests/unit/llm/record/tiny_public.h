@@ -18,7 +18,7 @@ static inline struct public_spec tiny_public(const struct model_config *config)
     struct run_spec *training = &spec.training;
     *spec_model(training) = *config;
     training->hyper.inner_steps = 3;
-    public_plan_outer(training);
+    public_plan_outer(training, 1);
     return spec;
 }
 
