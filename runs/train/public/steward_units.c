@@ -32,6 +32,7 @@ static void train_own_unit(struct steward *s, struct outbox *out)
         steward_add_sources(s, &work, NULL, UINT64_MAX);
         steward_request(s, &s->model, &work, (struct slice){0}, out);
     }
+    if (steward_only_ends(s)) return;  // it needs the model anyway: others may have trained before they heard of that
     if (!s->has_model || !s->head.units || s->has_own_result || !steward_is_due(s, &s->train)) return;
     work.kind = PUBLIC_WORK_TRAIN;
     steward_request(s, &s->train, &work, (struct slice){0}, out);
@@ -256,7 +257,7 @@ void steward_advance_units(struct steward *s, struct outbox *out)
 {
     if (s->phase == PUBLIC_CUT) fetch_updates(s, agreed_units(s), s->round.agreed, out);
     if (!s->has_inputs) return;
-    if (!steward_only_ends(s)) train_own_unit(s, out);
+    train_own_unit(s, out);
     steward_advance_recheck(s, out);
     if (s->phase == PUBLIC_MANIFEST && public_manifest_steps(&s->next)) sum_updates(s, out);
     if (s->phase != PUBLIC_MANIFEST) start_replay(s, out);

@@ -140,6 +140,22 @@ def a_run_ends_before_its_first_round(world: World) -> None:
 
 
 @case
+def a_lost_proposer_blocks_no_run(world: World) -> None:
+    """The other three all have to sum the round that some of them trained before the vote ended its run."""
+    *stewards, proposer = found(world)
+    pace = ("--rounds", "1000", "--honest", "1", "--deadline", "1s")
+    data = ("--data", world.file("other.txt", sentences(9000, 3)), "--model", world.file("own.model", SMALLEST))
+    proposed = proposer.json("train", *data, *pace, "--propose")
+    vote(stewards[:1], proposed["proposal"], "yes")
+    proposer.kill()
+    vote(stewards[1:], proposed["proposal"], "yes")
+    until(lambda: stewards[0].closed(proposed["run"]).get("state"), "the run is adopted")
+    decide(stewards, "end", proposed["run"])
+    await_end(stewards[0], proposed["run"], "cancelled")
+    await_end(stewards[0], start(world, stewards, "--rounds", "2", *pace[2:]))
+
+
+@case
 def a_steward_without_the_memory_gives_no_yes(world: World) -> None:
     """Its vote fails with the cause, and isn't counted."""
     stewards = found(world)
